@@ -34,12 +34,13 @@ GATE_OPTIONS = (
     Option(
         "timeout",
         DURATION,
-        "give up after this long (default: wait forever, as recommended in pods)",
+        "give up after this long, also on the servers that auto finds (default: wait forever, as "
+        "recommended in pods)",
     ),
     Option(
         "interval",
         DURATION,
-        "the longest pause between two attempts (default: 1s for five minutes, then up to 30s)",
+        "the pause between two attempts (default: up to 1s for five minutes, then up to 30s)",
     ),
     Option(
         "output",

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, NoReturn
 import pytest
 
 from service_precheck.cli import explain
-from service_precheck.report.explanation import attempts
 from service_precheck.targets import schemes
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
@@ -165,18 +164,16 @@ def test_options_in_force(pod: Path) -> None:
     assert {"method=GET (default)", "attempt-timeout=5s (default)"} <= options
     assert "contains" in found["other options"][0].split(", ")
     assert "hunter22" not in done.stdout
-    assert "10 s after 1 h" in found["schedule"][1]
+    assert found["schedule"] == ["at once, and again after each pause of 10 s"]
 
 
-def test_the_number_of_attempts() -> None:
-    """The number of attempts in the output matches the schedule, and the options that change it."""
-    for min_interval in (0.025, 0.1, 1.0):
-        in_five_minutes = attempts(min_interval, None, 300.0)
-        assert 250 < in_five_minutes <= 520
-        assert in_five_minutes < attempts(min_interval, None, 3600.0) <= 1300
-    assert attempts(0.025, 0.1, 300.0) > attempts(0.025, None, 300.0)
-    # The first attempt is at once, the second after 90 s, and the others follow every 60 s.
-    assert attempts(60.0, 60.0, 600.0) == 1 + len(range(90, 600, 60))
+@pytest.mark.parametrize(("target", "first"), [("db:5432", "250 ms"), ("db", "50 ms")])
+def test_the_schedule(pod: Path, target: str, first: str) -> None:
+    """The output shows the first delay, later ones, and the number of attempts."""
+    start, later, total = fields(told("--resolv-conf", str(pod), target).stdout)["schedule"]
+    assert f"again after {first} to " in start
+    assert "12 s after 1 h" in later
+    assert 300 < int(total.split()[1]) < 600
 
 
 def test_secrets_of_a_url_are_masked(pod: Path) -> None:

@@ -103,11 +103,14 @@ class Simulation:
     The module's docstring has an example.
     """
 
-    def __init__(self, takes: float = 0.0, min_interval: float = 0.025) -> None:
+    def __init__(self, takes: float = 0.0, min_interval: float = 0.0) -> None:
         self.begun = self.now = 1000.0
         self.takes = takes
         self.record = Record(self)
         self.probed: dict[str, list[float]] = {}
+        # The servers that accept a connection in each attempt.
+        self.accepted: list[str] = []
+        self.reason_to_open: Callable[[], str] | None = None
         self.gate: gate.Gate | None = None
         # The exceptions that the gate would write to its log.
         self.defects: list[BaseException] = []
@@ -199,12 +202,14 @@ class Simulation:
             self.record,
             workers=cast("Workers", self),
             on_defect=self.defects.append,
+            reason_to_open=self.reason_to_open,
         )
         return self.gate.run()
 
     def _probe(self, target: Target, attempt: Attempt) -> Verdict:
         since = self.now - self.begun
         self.probed.setdefault(target.host, []).append(since)
+        attempt.accepted += self.accepted
         return self._scripts[target.host](since)
 
     def _watch(self, target: Target, attempt: Attempt) -> Iterator[Verdict]:

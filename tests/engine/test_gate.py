@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 import re
 from collections.abc import Iterator
-from itertools import pairwise, product
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -26,6 +26,7 @@ from service_precheck.targets.target import NOBODY, Target
 from tests.engine.simulated import DOWN, UP, Record, Simulation
 
 FINAL = Verdict(Cause.FAILED, "can never become ready", final=True)
+STARTING = Verdict(Cause.STARTING, "is starting")
 NOWHERE = Verdict(Cause.RESOLVER_TIMEOUT, "nobody answered")
 
 
@@ -211,7 +212,7 @@ def test_not_is_ready_when_its_member_is_gone(sim: Simulation) -> None:
     sim.script("a", lambda t: UP if t < 5 else NOWHERE if t < 10 else DOWN)
     outcome = sim.run("not(x://a)")
     assert outcome.status == ExitStatus.OPEN
-    assert 10.0 <= outcome.waited < 10.3
+    assert 10.0 <= outcome.waited < 11.0
     assert outcome.states[0].verdict == ready("refused the connection, so it is gone")
 
 
@@ -255,7 +256,7 @@ def test_not_explains_that_its_member_is_still_there(sim: Simulation) -> None:
 )
 def test_groups(sim: Simulation, text: str, opens: float) -> None:
     """Each kind of group becomes ready when enough of its members are ready. The gate notices this
-    within 2% of the time that it has waited."""
+    within 10% of the time that it has waited."""
     for name, when in (("a", 10.0), ("b", 20.0), ("c", 30.0)):
         sim.up(name, when)
     sim.returns("never", DOWN)
@@ -264,7 +265,7 @@ def test_groups(sim: Simulation, text: str, opens: float) -> None:
         sim.returns("a", UP)
     outcome = sim.run(text)
     assert outcome.status == ExitStatus.OPEN
-    assert opens <= outcome.waited <= opens * 1.02 + 0.03
+    assert opens <= outcome.waited <= opens * 1.1
 
 
 def test_group_explains_which_members_are_missing(sim: Simulation) -> None:
@@ -437,13 +438,13 @@ def test_retry_in_is_the_pause_after_a_refused_login(sim: Simulation) -> None:
     [
         ("x://a", 1.0, [0, 1, 2, 3, 4]),
         ("x://a", 0.05, [0, 1, 2, 3, 4]),
-        ("x://a#interval=3s", 1.0, [0, 1, 3, 6, 9]),
+        ("x://a#interval=3s", 1.0, [0, 3, 6, 9, 12]),
     ],
 )
-def test_interval_limits_the_pause_after_a_refused_login(
+def test_interval_replaces_the_pause_after_a_refused_login(
     sim: Simulation, text: str, interval: float, times: list[int]
 ) -> None:
-    """An interval also limits these pauses, but they last at least a second."""
+    """An interval also replaces these pauses, but they last at least a second."""
     sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * 4, UP)
     assert sim.run(text, interval=interval).status == ExitStatus.OPEN
     assert sim.probed["a"] == pytest.approx(times)
@@ -557,29 +558,74 @@ def test_retry_after_is_respected(sim: Simulation) -> None:
     assert sim.probed["a"] == pytest.approx([0.0, 7.5, 16.5])
 
 
-def test_shortest_delay_depends_on_whether_the_server_was_reached() -> None:
+@pytest.mark.parametrize(("min_interval", "pause"), [(0.0, 0.25), (1.0, 1.0)])
+def test_shortest_delay_depends_on_whether_the_server_was_reached(
+    min_interval: float, pause: float
+) -> None:
     """The gate retries soon after a refused connection, which costs the server nothing.
 
     It waits longer after other attempts.
     """
-    with Simulation(min_interval=1.0) as sim:
-        sim.returns(
-            "a", DOWN, DOWN, Verdict(Cause.STARTING, "soon"), Verdict(Cause.STARTING, "soon"), UP
-        )
+    with Simulation(min_interval=min_interval) as sim:
+        sim.returns("a", DOWN, DOWN, STARTING, STARTING, UP)
         assert sim.run("x://a").status == ExitStatus.OPEN
-        assert sim.probed["a"] == pytest.approx([0.0, 0.025, 0.05, 1.05, 2.05])
+        assert sim.probed["a"] == pytest.approx([0.0, 0.05, 0.1, 0.1 + pause, 0.1 + 2 * pause])
 
 
-def test_interval_is_the_longest_delay(sim: Simulation) -> None:
-    """`--interval` sets the longest delay between two attempts. A target's own option `interval`
+@pytest.mark.parametrize("verdict", [DOWN, STARTING])
+def test_interval_is_the_pause(verdict: Verdict) -> None:
+    """`--interval` applies from the first attempt on, however slow that is. A target's own option
     overrides it."""
+    with Simulation(takes=0.5) as sim:
+        sim.returns("a", verdict)
+        sim.returns("b", verdict)
+        sim.run("x://a", "x://b#interval=500ms", interval=5.0, timeout=60.0)
+    assert sim.probed["a"][:-1] == pytest.approx([0.5 + 5.5 * n for n in range(11)])
+    assert sim.probed["b"][:50] == pytest.approx([0.5 + n for n in range(50)])
+
+
+def test_interval_does_not_shorten_a_schemes_minimum() -> None:
+    """The minimum protects the server."""
+    with Simulation(min_interval=1.0) as sim:
+        sim.returns("a", DOWN, STARTING, UP)
+        sim.run("x://a", interval=0.1)
+    assert sim.probed["a"] == pytest.approx([0.0, 0.1, 1.1])
+
+
+@pytest.mark.parametrize(("connections", "attempts"), [(0, 78), (1, 78), (3, 27)])
+def test_a_server_gets_few_connections(sim: Simulation, connections: int, attempts: int) -> None:
+    """A loop that tries once a second makes 60 in a minute. The gate cannot count a driver's."""
+    sim.accepted = ["10.0.0.1:5432"] * connections + ["10.0.0.2:5432"] * min(connections, 1)
+    sim.returns("a", STARTING)
+    sim.run("x://a", timeout=60.0)
+    assert len(sim.probed["a"]) == pytest.approx(attempts, abs=2)
+
+
+@pytest.mark.parametrize(
+    ("verdict", "seconds", "pause"),
+    [(STARTING, 0.01, 0.25), (STARTING, 0.1, 1.0), (STARTING, 4.0, 2.0), (DOWN, 4.0, 0.05)],
+)
+def test_a_slow_server_gets_a_longer_pause(
+    sim: Simulation, verdict: Verdict, seconds: float, pause: float
+) -> None:
+    """It may be busy with the migration that the gate waits for."""
+
+    def slow(since: float) -> Verdict:
+        sim.now += seconds
+        return UP if since else verdict
+
+    sim.script("a", slow)
+    sim.run("x://a")
+    assert sim.probed["a"] == pytest.approx([0.0, seconds + pause])
+
+
+def test_a_gate_that_has_waited_long_can_be_opened_by_hand(sim: Simulation) -> None:
+    """It asks every second, even if its attempts are far apart."""
     sim.returns("a", DOWN)
-    sim.returns("b", DOWN)
-    sim.run("x://a", "x://b#interval=2s", interval=10.0, timeout=3000.0)
-    for name, longest in (("a", 10.0), ("b", 2.0)):
-        moments = sim.probed[name]
-        waits = [later - earlier for earlier, later in pairwise(moments)]
-        assert max(waits) == pytest.approx(longest)
+    sim.reason_to_open = lambda: "incident 42" if sim.now - sim.begun >= 1000.5 else ""
+    outcome = sim.run("x://a", interval=3600.0)
+    assert (outcome.status, outcome.opened_by_hand) == (ExitStatus.OPEN, "incident 42")
+    assert 1000.5 <= outcome.waited <= 1001.5
 
 
 @pytest.mark.slow

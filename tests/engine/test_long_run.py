@@ -47,7 +47,7 @@ class Report(Plain):
             if not self.limits:
                 self._gate.cancel()
 
-prober.DELAY_PER_TARGET_SECONDS = schedule.MIN_DELAY_SECONDS = 0.0
+prober.DELAY_PER_TARGET_SECONDS = schedule.MIN_INTERVAL_SECONDS = 0.0
 root = parse_all([(text, "") for text in sys.argv[1:]], {{}})
 Gate(root, Settings(interval=0.001), Report(2, False, True), workers=workers.Workers(4)).run()
 """

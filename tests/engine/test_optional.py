@@ -37,7 +37,7 @@ def test_gate_opens_without_an_optional_target(sim: Simulation, optional: str) -
     sim.returns("up", UP)
     outcome = sim.run("x://db", optional)
     assert outcome.status == ExitStatus.OPEN
-    assert 10.0 <= outcome.waited < 10.3
+    assert 10.0 <= outcome.waited < 11.0
     db, cache = outcome.states
     assert (db.ready, db.optional, cache.ready, cache.optional) == (True, False, False, True)
     assert (blocking(outcome.states), unready_optional(outcome.states)) == ([], [cache])

@@ -84,8 +84,8 @@ def test_targets_with_the_same_name_share_negative_answers(
     three = wait(monkeypatch, appears, seed, *(f"x://db.#name={n}" for n in range(3)))
     assert len(three.zone.queries) <= len(alone.zone.queries) + 6
     delay = max(
-        2 * schedule.MIN_DELAY_SECONDS,
-        min(schedule.NAME_DELAY_RATIO * appears, schedule.ceiling(appears, name_is_missing=True)),
+        2 * schedule.MIN_UNREACHED_DELAY_SECONDS,
+        min(schedule.DELAY_RATIO * appears, schedule.ceiling(appears, name_is_missing=True)),
     )
     assert max(alone.finds) <= appears + delay + ROUND_TRIP
     # At the end, each target sends a query of its own.

@@ -200,7 +200,7 @@ def test_target_without_a_thread_for_its_watch_is_probed(sim: Simulation) -> Non
     """If no thread is free for a watch, the gate probes the target as usual."""
     sim.reports("a", (0.0, DOWN), (10.0, UP))
     sim.threads = 0
-    assert 10.0 <= sim.run("w://a").waited < 10.5
+    assert 10.0 <= sim.run("w://a").waited < 11.0
     assert len(sim.probed["a"]) > 5
     assert not sim.watched
 

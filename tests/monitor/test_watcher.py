@@ -334,7 +334,7 @@ def test_interval_and_successes(sim: Simulation) -> None:
     watched = Watched(sim, "x://a#interval=60s#successes=3")
     watched.run(260.0)
     early, late = sim.probed["a"][:3], sim.probed["a"][3:]
-    assert early[-1] < 0.2
+    assert early[-1] <= 0.5
     start = early[-1]
     lost = [start + n for n in (60, 120, 121, 122, 182, 183, 184, 244)]
     assert late == pytest.approx(lost, abs=0.01)

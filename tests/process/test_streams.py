@@ -212,10 +212,17 @@ def test_the_termination_log_is_rarely_rewritten(
             lambda self, text: written.append(sim.now - sim.begun),
         )
         refused, timeout = DOWN, Verdict(Cause.CONNECT_TIMEOUT, "no answer")
-        sim.script("a", lambda t: refused if int(t * 5) % 2 else timeout)
+        at_updates = (refused, timeout, timeout, refused, timeout, refused, refused)
+
+        def flapping(since: float) -> Verdict:
+            if 2 < since % UPDATE_SECONDS < 8:
+                return refused if int(since * 5) % 2 else timeout
+            return at_updates[round(since / UPDATE_SECONDS)]
+
+        sim.script("a", flapping)
         sim.returns("b", UP)
         sim.record = report  # type: ignore[assignment]
-        sim.run("x://a", "x://b", timeout=60.0)
+        sim.run("x://a", "x://b", timeout=55.0, interval=0.1)
     *changes, _last = written
     assert len(changes) == 5
     assert all(b - a >= UPDATE_SECONDS for a, b in pairwise(changes))

@@ -166,7 +166,6 @@ def test_each_table_of_options_is_complete(name: str) -> None:
             assert option.kind.read(option.kind.write(default)) == default
     assert scheme.proves
     assert scheme.not_proves
-    assert scheme.min_interval >= 0.025
 
 
 def test_defaults_for_people() -> None:

@@ -72,7 +72,6 @@ class Prober:
     ) -> None:
         self._tree = tree
         self._begun = begun
-        self._interval = interval
         self._once = once
         # If True, a final success ends a watch. A gate keeps watching, because a new job may
         # replace the old one.
@@ -266,14 +265,19 @@ class Prober:
         )
 
     def retry(
-        self, leaf: Leaf, verdict: Verdict, pause: float | None = None, longest: float = FOREVER
+        self,
+        leaf: Leaf,
+        verdict: Verdict,
+        pause: float | None = None,
+        longest: float = FOREVER,
+        interval: float | None = None,
     ) -> None:
         """Plan the next attempt on a leaf after this verdict.
 
-        `pause` replaces the delay of the schedule, unless the server refused the login or asked for
-        more time. It also applies to a watch, and to an attempt that does not end: they then repeat
-        their last verdict. `longest` limits the delay, whatever its reason. But after an aborted
-        handshake, the delay is at least a second.
+        The gate's `interval` replaces the schedule and the polls. So does the monitor's `pause`,
+        which also applies to a watch, and to an attempt that does not end: they then repeat their
+        last verdict. The delays that protect a server may be longer than both. `longest` limits the
+        delay, whatever its reason. But after an aborted handshake, the delay is at least a second.
         """
         pacing = leaf.pacing
         if pacing.activity is Activity.PROBING and pause is None:
@@ -282,7 +286,7 @@ class Prober:
             pacing.refusals += 1
         else:
             pacing.refusals = 0
-        wait, soonest = self._delay(leaf, verdict, pause, longest)
+        wait, soonest = self._delay(leaf, verdict, pause, longest, interval)
         if pacing.refusals:
             pacing.refused_until = leaf.checked + wait
             wait = soonest = min(wait, CREDENTIAL_CHECK_SECONDS)
@@ -293,63 +297,63 @@ class Prober:
             return
         if verdict.final or self._once:
             return
-        if _waits_for_port(leaf, verdict) and self._can_afford_polls(leaf):
+        if not interval and _waits_for_port(leaf, verdict) and self._can_afford_polls(leaf):
             self._plan_polls(leaf, wait)
         else:
             self.probe_at(leaf, leaf.checked + wait, leaf.checked + soonest)
 
     def _plan_polls(self, leaf: Leaf, wait: float) -> None:
         """Fill a pause of at least `wait` seconds with polls, which cost less than attempts."""
-        longest = leaf.plan.interval or self._interval or FOREVER
-        pause = max(wait, min(longest, schedule.POLLING_SECONDS))
+        pause = max(wait, schedule.POLLING_SECONDS)
         interval = schedule.poll_interval(leaf.checked - self._begun)
         interval = min(pause, max(interval, POLL_DELAY_PER_TARGET_SECONDS * self._tree.unsettled))
         self.probe_at(leaf, leaf.checked + interval)
         leaf.pacing.polls = PortPolls(interval, until=leaf.checked + pause)
 
     def _delay(
-        self, leaf: Leaf, verdict: Verdict, pause: float | None, longest: float
+        self,
+        leaf: Leaf,
+        verdict: Verdict,
+        pause: float | None,
+        longest: float,
+        interval: float | None,
     ) -> tuple[float, float]:
         """Return the planned and the shortest delay before the next attempt, in seconds."""
-        interval = leaf.plan.interval or self._interval
         if leaf.pacing.refusals:
             wait = soonest = schedule.refused_wait(leaf.pacing.refusals, interval)
         elif pause is not None:
             wait = pause * (1 - schedule.JITTER * self._draw)
             soonest = pause * (1 - schedule.JITTER)
+        elif interval:
+            wait = soonest = max(interval, _min_interval(leaf, verdict))
         else:
-            wait, soonest = self._scheduled_delay(leaf, verdict, interval)
+            wait, soonest = self._scheduled_delay(leaf, verdict)
         if verdict.retry_after is not None and verdict.retry_after > soonest:
             wait = soonest = max(wait, verdict.retry_after)
         if handshakes := leaf.pacing.last_attempt.aborted_handshakes:
-            wait = soonest = max(wait, schedule.aborted_wait(handshakes, interval))
+            wait = soonest = max(wait, schedule.aborted_wait(handshakes))
             longest = max(longest, schedule.MIN_ABORTED_SECONDS)
         return min(wait, longest), min(soonest, longest)
 
-    def _scheduled_delay(
-        self, leaf: Leaf, verdict: Verdict, interval: float | None
-    ) -> tuple[float, float]:
+    def _scheduled_delay(self, leaf: Leaf, verdict: Verdict) -> tuple[float, float]:
         """Return the two delays of `_delay` according to the schedule alone."""
         waited = leaf.checked - self._begun
-        min_interval = 0.0 if verdict.cause in NOT_REACHED else leaf.plan.target.scheme.min_interval
-        # A server may also list a host whose name does not exist, as Kafka's brokers do.
-        name_is_missing = (
-            verdict.cause == Cause.NAME_NOT_FOUND and not leaf.pacing.last_attempt.reached_server
-        )
+        has_reached = _has_reached_server(leaf, verdict)
+        if has_reached:
+            min_delay = max(schedule.MIN_SERVER_DELAY_SECONDS, leaf.plan.target.scheme.min_interval)
+        else:
+            min_delay = schedule.MIN_UNREACHED_DELAY_SECONDS
+        name_is_missing = verdict.cause == Cause.NAME_NOT_FOUND and not has_reached
         wait = schedule.next_wait(
-            waited,
-            leaf.attempts,
-            min_interval,
-            self._draw,
-            interval,
-            name_is_missing=name_is_missing,
+            waited, leaf.attempts, min_delay, self._draw, name_is_missing=name_is_missing
         )
+        if has_reached and not leaf.needs_more_successes:
+            attempt = leaf.pacing.last_attempt
+            wait = schedule.sparing(wait, attempt.connections, attempt.seconds)
         # With many targets, each is probed less often.
-        ceiling = interval or schedule.ceiling(waited)
-        share = min(ceiling, DELAY_PER_TARGET_SECONDS * self._tree.unsettled)
+        share = min(schedule.ceiling(waited), DELAY_PER_TARGET_SECONDS * self._tree.unsettled)
         wait = max(wait, share)
-        soonest = max(min_interval, schedule.MIN_DELAY_SECONDS, wait * (1 - schedule.JITTER))
-        return wait, soonest
+        return wait, max(min_delay, wait * (1 - schedule.JITTER))
 
     def _can_afford_polls(self, leaf: Leaf) -> bool:
         if not self._polls or self._workers.shortage:
@@ -386,6 +390,22 @@ class Prober:
         """
         for session in self._sessions.values():
             session.close()
+
+
+def _has_reached_server(leaf: Leaf, verdict: Verdict) -> bool:
+    """Return True if the last attempt may have made a server work."""
+    if leaf.pacing.last_attempt.connections:
+        # The verdict may be about another host that the server has listed, as Kafka's brokers do.
+        return True
+    # The gate does not see the connections of a program, a driver or another package's scheme.
+    return verdict.cause not in (*NOT_REACHED, Cause.NAME_NOT_FOUND)
+
+
+def _min_interval(leaf: Leaf, verdict: Verdict) -> float:
+    """Return the shortest interval that the user can choose after this verdict."""
+    if _has_reached_server(leaf, verdict):
+        return max(schedule.MIN_INTERVAL_SECONDS, leaf.plan.target.scheme.min_interval)
+    return schedule.MIN_INTERVAL_SECONDS
 
 
 def _waits_for_port(leaf: Leaf, verdict: Verdict) -> bool:

@@ -1,21 +1,32 @@
-"""When to retry: the delay between two attempts, as a pure function.
+"""When to retry: the delay between two attempts, as pure functions.
 
-A delay is 2% of the time waited so far, within two limits. If the last attempt reached a server,
-the lower limit depends on the scheme. The upper limit is one second for the first five minutes.
-Then it grows with the time waited, up to 30 s. So a gate is at most 2% late, and makes at most 520
-attempts in five minutes and 1,300 in an hour.
+A delay is a tenth of the time waited so far, within two limits. The upper limit is one second for
+the first five minutes. Then it grows with the time waited, up to 30 s. The lower limit depends on
+what the last attempt has cost:
 
-There are two exceptions in the first five minutes. The delays for a closed port are a second, and
-`net.port_poll` ends them when it opens. The delays for a name that does not exist grow faster,
-because all pods share the DNS server. But they have a lower maximum, because a query costs little.
+- A server that answers may be busy with the very work that the gate waits for, such as a migration,
+  and each login takes CPU time from that work. So the delay is at least a quarter of a second, and
+  `sparing` extends it if the attempt was slow or needed several connections. Such a server gets at
+  most 80 connections in the first minute. A loop that tries once a second makes 60.
+- A closed port costs the server nothing. The delay is a second, and `net.port_poll` ends it as soon
+  as the port opens.
+- A name that does not exist costs only a DNS query, so both limits are lower.
+
+The user's `--interval` replaces this schedule, but not the delays that keep a server from locking
+an account or blocking an address.
 """
 
 from __future__ import annotations
 
-DELAY_RATIO = 0.02
-NAME_DELAY_RATIO = 0.1
-# The shortest delay of all schemes. The numbers above depend on it.
-MIN_DELAY_SECONDS = 0.025
+DELAY_RATIO = 0.1
+# The shortest delay after an attempt that has reached a server, and after one that has not.
+MIN_SERVER_DELAY_SECONDS = 0.25
+MIN_UNREACHED_DELAY_SECONDS = 0.05
+# A shorter `--interval` counts as this one.
+MIN_INTERVAL_SECONDS = 0.025
+# A slow server gets a pause of this many times the duration of the attempt, up to a limit.
+SLOW_SERVER_FACTOR = 10
+MAX_SLOW_SERVER_DELAY_SECONDS = 2.0
 STEADY_SECONDS = 300.0
 # The longest delay during the first five minutes. The delay and the next attempt together take
 # about a second.
@@ -51,32 +62,29 @@ def ceiling(waited: float, *, name_is_missing: bool = False) -> float:
 
 
 def next_wait(
-    waited: float,
-    attempts: int,
-    min_interval: float,
-    draw: float,
-    interval: float | None = None,
-    *,
-    name_is_missing: bool = False,
+    waited: float, attempts: int, min_delay: float, draw: float, *, name_is_missing: bool = False
 ) -> float:
     """Return the seconds from the end of an attempt to the next one.
 
-    `waited` is the time since the gate began, and `attempts` the number of attempts so far.
-    `min_interval` is the scheme's shortest delay, `interval` replaces the longest one, and `draw`
+    `waited` is the time since the gate began, and `attempts` the number of attempts so far. `draw`
     is a random number in [0, 1). `name_is_missing` means that the last attempt reached no server
     because a name does not exist.
 
-    The first delay is random, between `min_interval` and twice `min_interval`. This is enough to
-    keep apart gates that started together, because each later delay is the same share of the time
+    The first delay is random, between `min_delay` and twice `min_delay`. This is enough to keep
+    apart gates that started together, because each later delay is the same share of the time
     waited.
     """
-    min_interval = max(min_interval, MIN_DELAY_SECONDS)
     if attempts == 1:
-        return min_interval * (1 + draw)
-    longest = ceiling(waited, name_is_missing=name_is_missing) if interval is None else interval
-    ratio = NAME_DELAY_RATIO if name_is_missing else DELAY_RATIO
-    wait = min(ratio * waited, longest)
-    return max(min_interval, wait * (1 - JITTER * draw))
+        return min_delay * (1 + draw)
+    wait = min(DELAY_RATIO * waited, ceiling(waited, name_is_missing=name_is_missing))
+    return max(min_delay, wait * (1 - JITTER * draw))
+
+
+def sparing(wait: float, connections: int, seconds: float) -> float:
+    """Extend a delay after an attempt of `seconds` with this many connections to one server."""
+    for_each_connection = min(wait * connections, MAX_DELAY_SECONDS)
+    for_slow_server = min(SLOW_SERVER_FACTOR * seconds, MAX_SLOW_SERVER_DELAY_SECONDS)
+    return max(wait, for_each_connection, for_slow_server)
 
 
 def poll_interval(waited: float) -> float:
@@ -87,21 +95,14 @@ def poll_interval(waited: float) -> float:
 def refused_wait(refusals: int, interval: float | None = None) -> float:
     """Return the delay after this many refused logins in a row: 1, 2, 4 and so on, up to 30 s.
 
-    `interval` limits the delay, but not to less than a second.
+    `interval` replaces the delay, but not with less than a second.
     """
+    if interval:
+        return max(MIN_REFUSED_SECONDS, interval)
     doublings = min(refusals - 1, 10)
-    wait = min(MIN_REFUSED_SECONDS * 2.0**doublings, MAX_REFUSED_SECONDS)
-    if interval:
-        wait = min(wait, interval)
-    return max(MIN_REFUSED_SECONDS, wait)
+    return min(MIN_REFUSED_SECONDS * 2.0**doublings, MAX_REFUSED_SECONDS)
 
 
-def aborted_wait(handshakes: int, interval: float | None = None) -> float:
-    """Return the delay after this many aborted handshakes in a row: 1, 2, 3 ... 60 s.
-
-    `interval` limits the delay, but not to less than a second.
-    """
-    wait = min(MIN_ABORTED_SECONDS * handshakes, MAX_ABORTED_SECONDS)
-    if interval:
-        wait = min(wait, interval)
-    return max(MIN_ABORTED_SECONDS, wait)
+def aborted_wait(handshakes: int) -> float:
+    """Return the delay after this many aborted handshakes in a row: 1, 2, 3 ... 60 s."""
+    return min(MIN_ABORTED_SECONDS * handshakes, MAX_ABORTED_SECONDS)

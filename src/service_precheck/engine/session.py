@@ -53,8 +53,8 @@ class AttemptSummary(NamedTuple):
     seconds: float = 0.0
     # How many attempts in a row have aborted a handshake that the server counts against a limit.
     aborted_handshakes: int = 0
-    # True if a server has accepted a connection.
-    reached_server: bool = False
+    # The most connections that one server has accepted.
+    connections: int = 0
     # How many ports have refused the attempt, if it reached no server.
     closed_ports: int = 0
     # The address to which the attempt has resolved the target's first host.
@@ -211,7 +211,7 @@ class ProbeSession:
             credentials=self.summary.credentials,
             seconds=clock.monotonic() - attempt.started,
             aborted_handshakes=self._aborted_handshakes,
-            reached_server=bool(attempt.accepted),
+            connections=max(map(attempt.accepted.count, attempt.accepted), default=0),
             closed_ports=len(self._poller.closed),
             ip=attempt.resolved.get(self._plan.target.host, ""),
         )

@@ -49,7 +49,6 @@ class Checks:
             proves="the function returned",
             not_proves="anything else",
             example="check://model_loaded",
-            min_interval=0.1,
             attempt_timeout=CHECK_TIMEOUT_SECONDS,
         )
 

@@ -195,6 +195,7 @@ def connect_unix(path: str, attempt: Attempt) -> Stream:
     except OSError as error:
         shortage = error.errno in SHORTAGES
         raise NotReady(Verdict(*_unix_failure(path, error), shortage=shortage)) from error
+    attempt.accepted.append(path)
     return Stream(sock, path, attempt)
 
 

@@ -117,6 +117,5 @@ SCHEMES = (
         causes=(Cause.OVERLOADED, Cause.NOT_READY),
         options=(security.TLS, *security.TLS_OPTIONS),
         port=default_port("memcached"),
-        min_interval=0.05,
     ),
 )

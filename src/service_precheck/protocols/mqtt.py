@@ -103,7 +103,6 @@ _PLAIN = Scheme(
     causes=(Cause.AUTH_REQUIRED, *dict.fromkeys(cause for cause, _, _ in _REFUSALS.values())),
     options=(*security.CREDENTIAL_OPTIONS, security.ON_AUTH_REFUSED),
     port=default_port("mqtt"),
-    min_interval=0.05,
     check=_check,
 )
 _TLS_EXAMPLE = "mqtts://mqtt.shop.svc#ca=/tls/ca.crt"

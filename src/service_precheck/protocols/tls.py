@@ -73,6 +73,5 @@ SCHEMES = (
         ),
         notes=_notes,
         port=default_port("tls"),
-        min_interval=0.1,
     ),
 )

@@ -173,23 +173,20 @@ def _default(option: Option, target: Target) -> str:
 
 
 def _schedule(target: Target) -> Iterator[str]:
-    min_interval = target.scheme.min_interval
-    interval = target.number("interval")
-    first = schedule.next_wait(0.0, 1, min_interval, 0.0, interval)
-    latest = schedule.next_wait(0.0, 1, min_interval, 1.0, interval)
-    is_name = target.scheme.name == "dns"
-    waits = {
-        moment: schedule.next_wait(moment, 2, min_interval, 0.0, interval, name_is_missing=is_name)
-        for moment in SAMPLE_SECONDS
-    }
-    delays = ", ".join(f"{_time(wait)} after {_time(moment)}" for moment, wait in waits.items())
     if target.scheme.watch is not None:
         yield _line("watch", "the server reports changes; without a watch, the schedule applies")
+    if interval := target.number("interval"):
+        pause = max(interval, target.scheme.min_interval, schedule.MIN_INTERVAL_SECONDS)
+        yield _line("schedule", f"at once, and again after each pause of {_time(pause)}")
+        return
+    first, latest = _delay(target, 0.0, 1, draw=0.0), _delay(target, 0.0, 1, draw=1.0)
+    delays = ", ".join(
+        f"{_time(_delay(target, moment, 2, draw=0.0))} after {_time(moment)}"
+        for moment in SAMPLE_SECONDS
+    )
     yield _line("schedule", f"at once, and again after {_time(first)} to {_time(latest)}")
     yield _line("", f"then with increasing delays: {delays}")
-    in_five_minutes, in_an_hour = (
-        attempts(min_interval, interval, span, is_name=is_name) for span in (300.0, 3600.0)
-    )
+    in_five_minutes, in_an_hour = _attempts(target, 300.0), _attempts(target, 3600.0)
     yield _line("", f"about {in_five_minutes} attempts in five minutes, {in_an_hour} in an hour")
 
 
@@ -197,14 +194,21 @@ def _time(duration: float) -> str:
     return f"{duration * 1000:g} ms" if duration < 1 else seconds(duration)
 
 
-def attempts(
-    min_interval: float, interval: float | None, span: float, *, is_name: bool = False
-) -> int:
+def _delay(target: Target, waited: float, attempts: int, *, draw: float) -> float:
+    """Return the delay while a name does not exist, or while a quick server is not ready."""
+    if target.scheme.name == "dns":
+        min_delay = schedule.MIN_UNREACHED_DELAY_SECONDS
+        return schedule.next_wait(waited, attempts, min_delay, draw, name_is_missing=True)
+    min_delay = max(schedule.MIN_SERVER_DELAY_SECONDS, target.scheme.min_interval)
+    return schedule.next_wait(waited, attempts, min_delay, draw)
+
+
+def _attempts(target: Target, span: float) -> int:
     """Return the number of attempts in `span` seconds if each of them ends at once."""
     now, count = 0.0, 0
     while now < span:
         count += 1
-        now += schedule.next_wait(now, count, min_interval, 0.5, interval, name_is_missing=is_name)
+        now += _delay(target, now, count, draw=0.5)
     return count
 
 

@@ -116,7 +116,7 @@ def wait(
     *,
     rtypes: tuple[int, ...] = (message.A, message.AAAA),
     draw: float = 0.0,
-    min_interval: float = 0.025,
+    min_interval: float = schedule.MIN_UNREACHED_DELAY_SECONDS,
     limit: float = 2.0,
 ) -> Wait:
     """Look up a name repeatedly, as the gate does, until it resolves or `duration` has passed."""

@@ -187,7 +187,7 @@ def test_negative_answers_with_a_short_or_unknown_lifetime_are_ignored(
     zone = Zone(clock, lambda name, _, now: found(name) if now >= 1001 else negative_answer(ttl))
     result = poll(clock, zone, 10)
     assert result.found is not None
-    assert len(zone.queries) > 20
+    assert len(zone.queries) > 15
     assert min(query.at for query in zone.queries if query.at >= 1001) - 1001 < 0.11
 
 

@@ -191,7 +191,7 @@ class Waited:
                 again = error.verdict.retry_after or 0.0
             else:
                 break
-            pause = schedule.next_wait(time.monotonic() - begun, attempts, 0.025, 0.5)
+            pause = schedule.next_wait(time.monotonic() - begun, attempts, 0.05, 0.5)
             if again > 2 and not self.slept:
                 until = time.monotonic() + again
                 appear()

@@ -206,7 +206,6 @@ _AMQP = Scheme(
     needs_login=NEED_LOGIN,
     query=QUERY,
     port=default_port("amqp"),
-    min_interval=0.1,
     check=check,
     notes=notes,
     common_name=True,

@@ -288,7 +288,6 @@ SCHEMES = (
         options=_OPTIONS,
         port=default_port("cassandra"),
         databases=True,
-        min_interval=0.25,
         check=_check,
     ),
 )

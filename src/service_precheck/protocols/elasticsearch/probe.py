@@ -115,7 +115,6 @@ SCHEMES = (
         objects=("index",),
         options=OPTIONS,
         port=default_port("elasticsearch"),
-        min_interval=0.1,
         check=check,
     ),
 )

@@ -215,7 +215,6 @@ SCHEMES = (
         objects=("key",),
         options=_OPTIONS,
         port=default_port("etcd"),
-        min_interval=0.1,
         check=_check,
     ),
 )

@@ -124,7 +124,6 @@ GRPC = Scheme(
     # The probe reads no query, but the advice for `?service=NAME` must show the name.
     query=("service",),
     options=OPTIONS,
-    min_interval=0.05,
     check=check,
 )
 SCHEMES = (

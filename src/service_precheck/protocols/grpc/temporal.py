@@ -97,7 +97,6 @@ SCHEMES = (
         looks_inside=lambda target: bool(target.path[1:]),
         options=(*(row for row in options.OPTIONS if row.name != "service"), TLS, *TLS_OPTIONS),
         port=default_port("temporal"),
-        min_interval=0.05,
         check=check,
     ),
 )

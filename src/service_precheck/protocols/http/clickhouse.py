@@ -162,7 +162,6 @@ SCHEMES = (
             *security.TLS_OPTIONS,
         ),
         port=default_port("clickhouse"),
-        min_interval=0.1,
         check=check,
         databases=True,
         token_as_user=False,

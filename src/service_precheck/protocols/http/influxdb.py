@@ -126,7 +126,6 @@ SCHEMES = (
             *security.TLS_OPTIONS,
         ),
         port=default_port("influxdb"),
-        min_interval=0.05,
         check=check,
     ),
 )

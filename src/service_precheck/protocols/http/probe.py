@@ -206,7 +206,6 @@ _HTTP = Scheme(
     looks_inside=lambda target: any(map(target.values, (*BODY_CHECKS, "expect-header"))),
     options=OPTIONS,
     port=default_port("http"),
-    min_interval=0.05,
     check=check,
 )
 SCHEMES = (

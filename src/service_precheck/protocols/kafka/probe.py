@@ -259,7 +259,6 @@ SCHEMES = (
         options=OPTIONS,
         needs_login=("brokers",),
         port=default_port("kafka"),
-        min_interval=0.1,
         check=check,
         common_name=True,
     ),

@@ -190,7 +190,6 @@ SCHEMES = (
         options=OPTIONS,
         port=PORT,
         databases=True,
-        min_interval=0.1,
         check=check,
         common_name=True,
     ),

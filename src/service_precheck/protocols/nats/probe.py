@@ -128,7 +128,6 @@ SCHEMES = (
             *security.TLS_OPTIONS,
         ),
         port=default_port("nats"),
-        min_interval=0.05,
         attempt_timeout=3.0,
         check=_check,
         requires=lambda target: (CRYPTO,) if target.text("creds-file") else (),

@@ -252,7 +252,6 @@ SCHEMES = (
         port=default_port("postgresql"),
         databases=True,
         token_as_user=False,
-        min_interval=0.05,
         check=check,
         notes=security.note_unchecked_database,
         requires=_requires,

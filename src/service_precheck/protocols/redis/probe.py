@@ -241,7 +241,6 @@ _REDIS = Scheme(
     options=OPTIONS,
     port=default_port("redis"),
     databases=True,
-    min_interval=0.05,
     check=check,
     notes=notes,
     common_name=True,

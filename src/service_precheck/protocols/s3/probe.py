@@ -289,7 +289,6 @@ _S3 = Scheme(
     gone=(*NOBODY, Cause.MISSING_OBJECT),
     looks_inside=lambda target: bool(Spec(target).bucket),
     options=OPTIONS,
-    min_interval=0.1,
     check=check,
     requires=aws.requirements,
 )

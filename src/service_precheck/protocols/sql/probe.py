@@ -225,7 +225,6 @@ SCHEME = Scheme(
     port=0,
     databases=True,
     token_as_user=False,
-    min_interval=1.0,
     attempt_timeout=10.0,
     check=_check,
     notes=_notes,

@@ -235,7 +235,6 @@ SCHEMES = (
         looks_inside=lambda target: bool(znode(target)),
         options=_OPTIONS,
         port=default_port("zookeeper"),
-        min_interval=0.1,
         check=_check,
         common_name=True,
     ),
