@@ -74,6 +74,12 @@ CPU = {
     "slow-start-cpu/mysql": "waiting one minute for MySQL",
     "many/closed": "waiting 10 s for 100 closed ports",
 }
+SERVER_LOAD = {
+    "server-load/minute": "one replica: logins in the first minute",
+    "server-load/logins": "five replicas: logins during the migration",
+    "server-load/cpu": "five replicas: the server's CPU time",
+    "server-load/time": "five replicas: time until all can start",
+}
 # Only the first try counts: later fixes came from the same stacks.
 EDGES = {"edges/first_try": "public stacks"}
 LATE_SERVERS = {"auto/miniflux/restarts": "Miniflux", "auto/airflow/restarts": "Airflow"}
@@ -372,6 +378,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "airflow": partial(compared, AIRFLOW, ("Airflow's chart",)),
     "migrations": migrations,
     "lateness": lateness,
+    "load": partial(compared, SERVER_LOAD, (WAIT4X, "no gate")),
     "verdicts": verdicts,
     "published": published_port,
     "memory": partial(compared, MEMORY, (WAIT4X, "")),

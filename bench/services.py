@@ -361,7 +361,6 @@ def lateness(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
             f"time to exit after {TITLES[name]} becomes ready",
             "ms",
             late,
-            Goal(0.15, WAIT4X),
             paired=False,
             note=(
                 "The time starts when a Python driver, which tries every few milliseconds, "

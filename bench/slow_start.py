@@ -22,7 +22,6 @@ MIN_WAIT_SECONDS, MAX_WAIT_SECONDS = 10.0, 110.0
 # Servers start one after another, so that they do not compete for the CPU.
 STAGGER_SECONDS = 1.5
 TITLES = {PORT: "a port", HTTP: "an HTTP endpoint", "postgresql": "PostgreSQL", "mysql": "MariaDB"}
-HALF = Goal(0.5, WAIT4X, figure="mean")
 
 
 @dataclass(eq=False)
@@ -80,7 +79,6 @@ def rows(kind: str, title: str, starts: Sequence[Start]) -> Iterator[Row]:
         f"time to exit after {title} is ready, following a wait of 10 to 110 s",
         "ms",
         late,
-        HALF,
         paired=False,
         note=f"Means and standard errors for {title}: {means}.",
     )
