@@ -1,4 +1,4 @@
-"""Decide from a name whether its value is a secret. No other module has a list of such names.
+"""Decide from the name of a variable, a setting or a header whether its value is a secret.
 
 A name is only a hint, and the price of a wrong guess differs. So there are three degrees. Each of
 them includes the names of the one before.
@@ -13,27 +13,30 @@ The patterns are texts, so that a gate compiles only those that it needs.
 """
 
 import re
-from collections.abc import Iterable
 
 # The words that name a secret.
 WORDS = (
-    *("password", "passwd", "passphrase", "passcode", "pass", "pwd", "pw"),
+    *("password", "passwd", "passphrase", "passcode", "pass", "psw", "pwd", "pw"),
     *("secret", "token", "credential", "credentials", "key", "apikey", "salt"),
+)
+# The text after "key" in names such as VALKEY_HOST and KEYSTONE_PUBLIC_URL.
+_REST_OF_A_SERVERS_NAME = (
+    r"(?:(?<=valkey)|db|stone|vault)\w{0,40}?_"
+    r"(?:addr|address|endpoint|host|hostname|node|port|server|service|uri|url)s?\b"
 )
 # A word that announces a secret in a name or in a text. Match it without regard to case.
 LABEL = (
-    r"(?:pass(?:word|wd?|phrase|code|(?![a-z]))|pwd|pw(?![a-z])|token(?!izer\b)|secret|credential"
-    r"|key(?!cloak|error|space|word|(?<=valkey):\d))"
+    r"(?:pass(?:word|wd?|phrase|code|(?![a-z]))|pwd|ps?w(?![a-z])|token(?!izer\b)|secret|credential"
+    rf"|key(?!cloak|error|space|word|(?<=valkey):\d|{_REST_OF_A_SERVERS_NAME}))"
 )
 _SURE_ENDING = (
     r"(password|passwd|passphrase|_pass|_pwd|_pw|secret|token"
     r"|api_?key|secret_key|secret_access_key|private_key)$"
 )
-# These words are common in other places of a name, and in texts.
-_LIKELY_ENDING = r"_(auth|auth_header|auth_string|authorization|salt)$"
+# These count in a name, but are too common in texts.
+_LIKELY_PART = r"pass|_(auth|auth_header|auth_string|authorization|salt)$"
 # Such a value only shows where a secret is.
 _POINTER_ENDING = r"_(file|path|name)$"
-_ADDRESS_ENDING = r"_(addr|address|endpoint|host|hostname|node|port|server|service|uri|url)s?$"
 _POSSIBLE_PART = "pass|pw_|_pw|secret|token|key|credential|auth"
 _IN_HEADERS = "cookie|csrf|jwt|session"
 
@@ -49,11 +52,7 @@ def is_probably_secret(name: str) -> bool:
     """Return True if a name contains a secret's label, and its end does not speak against it."""
     if re.search(_POINTER_ENDING, name.lower()):
         return False
-    words = _normalised(name)
-    if re.search(_ADDRESS_ENDING, words):
-        # Many servers have this word in their name, as in VALKEY_HOST and KEYSTONE_URL.
-        words = words.replace("key", "")
-    return is_secret(name) or bool(re.search(f"{LABEL}|{_LIKELY_ENDING}", words))
+    return is_secret(name) or bool(re.search(f"{LABEL}|{_LIKELY_PART}", _normalised(name)))
 
 
 def may_be_secret(name: str) -> bool:
@@ -64,11 +63,6 @@ def may_be_secret(name: str) -> bool:
 def may_be_secret_header(name: str) -> bool:
     """Act like `may_be_secret`, for the name of an HTTP header."""
     return may_be_secret(name) or bool(re.search(_IN_HEADERS, name.lower()))
-
-
-def has_secret_word(words: Iterable[str]) -> bool:
-    """Return True if one of the words of a name, in lower case, names a secret."""
-    return any(word in WORDS or "passw" in word for word in words)
 
 
 def _normalised(name: str) -> str:

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable
 from enum import Enum, auto
 from functools import lru_cache
-from itertools import pairwise
+from itertools import dropwhile, pairwise
 from typing import NamedTuple
 
 from service_precheck.catalogue.rows import Category, KnownService
@@ -169,6 +169,16 @@ class Key(NamedTuple):
     def is_skipped(self) -> bool:
         """True if the name speaks against looking for a server in the value."""
         return self.meaning is Meaning.CREDENTIAL or self.is_no_destination
+
+    @property
+    def may_be_secret(self) -> bool:
+        """True for `REDIS_TOKEN_HOST`, but not for `TOKEN_REDIS_HOST`, the cache for tokens."""
+        if not self.says_host:
+            return secret_names.is_probably_secret(self.name)
+        from_service = dropwhile(
+            lambda word: not (word in CATEGORIES or _product(word)), self.words
+        )
+        return secret_names.is_probably_secret("_".join(from_service))
 
     @property
     def is_address(self) -> bool:

@@ -6,7 +6,6 @@ from functools import lru_cache
 
 from service_precheck.catalogue.lookup import BACKING_SERVICES
 from service_precheck.catalogue.rows import Category, KnownService
-from service_precheck.core.secret_names import has_secret_word
 from service_precheck.net.addresses import is_address, read_port
 
 from .keys import (
@@ -75,12 +74,13 @@ class Settings:
                 raise Skip("its value is too long")
             if key.says_host and _URL_WITHOUT_PORT.fullmatch(value) and (port := self._port(key)):
                 value = f"{value.rstrip('/')}:{port}"
-            found = [server for one in addresses_in(value) for server in self._complete(key, one)]
+            addresses = addresses_in(value)
+            found = [server for one in addresses for server in self._complete(key, one)]
         except Skip:
             if is_expected:
                 raise
             return []
-        if found and has_secret_word(key.words) and "://" not in value:
+        if found and key.may_be_secret and not all(map(_shows_its_kind, addresses)):
             raise Skip("its name shows that it may contain a secret")
         if found and key.is_no_destination:
             raise Skip("its name shows that the application does not connect to it")
@@ -170,6 +170,12 @@ class Settings:
         """Return the values of the settings for the same connection that have these endings."""
         names = (start + ending for start in key.connections for ending in endings)
         return [value for name in names if (value := self._by_letters.get(name))]
+
+
+def _shows_its_kind(address: Address) -> bool:
+    """Return True if a value names a server even without its setting's name, unlike a password."""
+    has_known_port = address.port in _BY_PORT or address.port in _BY_SHARED_PORT
+    return bool(address.service) or address.is_database or address.is_http or has_known_port
 
 
 def _at_default_ports(address: Address, *services: KnownService) -> list[Address]:

@@ -27,6 +27,7 @@ from service_precheck.stack.why.logs.quotes import last_message, log_excerpt
         '{"msg": "bad config {\\"password\\":\\"hunter2\\"}"}',
         '{:password=>"hunter2"}',
         "DB_PASSWORD2=hunter2",
+        "MAPS_API_KEY_SERVER=hunter2",
         '{"secretValue":"hunter2"}',
         '{\\"password\\":\\"a b hunter2\\"}',
         "<password>hunter2</password>",

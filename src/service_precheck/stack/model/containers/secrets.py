@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
-from service_precheck.core.secret_names import is_probably_secret
+from service_precheck.core.secret_names import LABEL, is_probably_secret
 from service_precheck.discovery.keys import Meaning, key_named
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.configs import Secret
@@ -77,7 +77,7 @@ class SecretValue:
     def services(self, name: str, namespace: str, stack: Stack) -> Iterator[Candidate]:
         """Yield the Services in a value of any form. `name` is that of the variable or file."""
         value = self.address(name, namespace, stack) or self._text
-        may_have_credentials = "@" in value or is_probably_secret(value)
+        may_have_credentials = "@" in value or re.search(LABEL, value, re.IGNORECASE)
         for found in candidates(value, name):
             service = service_at(found.host, namespace, stack)
             if service is None:
