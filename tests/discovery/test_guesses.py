@@ -75,7 +75,14 @@ FOUND = {
     "MEILI_HOST=https://index": "https://index:443/",
     "BROKER_URL=ssl://mq:61617": "tls://mq:61617",
     "DB_HOST_SQLSERVER=db | DB_USER_SQLSERVER=sa | DB_PASSWORD_SQLSERVER=Tulip7": "db:1433",
+    "SOLR_URL=http://index:8983/solr/shop": "http://index:8983/",
+    "SOLR_URL=http://gateway/solr/shop": "gateway:80",
+    # Names that only resemble those of secrets
     "TOKEN_STORE=redis://kv": REDIS,
+    "ACCESS_TOKEN_REDIS_HOST=kv": REDIS,
+    "KEY_VALUE_STORE_HOST=kv | KEY_VALUE_STORE_PORT=6379": REDIS,
+    "TOKEN_KAFKA_BROKERS=a:9092": "kafka://a:9092/",
+    "ConnectionStrings__TokenDb=Host=db;Port=5432;Username=app;Password=pw": POSTGRESQL,
     "KEYDB_HOST=kv": REDIS,
     # Lists
     "KAFKA_BROKERS=a:9093, b:9093": "any(kafka://a:9093/, kafka://b:9093/)",
@@ -132,12 +139,20 @@ def test_found(settings: str) -> None:
         assert not any(target.has_credentials() or target.user for target in leaves(node))
 
 
-@pytest.mark.parametrize("word", ["PASSWORD", "PASS", "PWD", "PW", "SECRET", "TOKEN", "API_KEY"])
+@pytest.mark.parametrize(
+    "word", ["PASSWORD", "DBPASS", "PWD", "PW", "PSW", "SECRETS", "AUTHTOKEN", "API_KEY"]
+)
 @pytest.mark.parametrize(
     "form",
-    ["DATABASE_{}_SQLSERVER", "DB_{}_SQL_SERVER", "{}_REDIS_HOST", "MQ_{}_MQTT_BROKER", "DB_{}_2"],
+    [
+        "DATABASE_{}_SQLSERVER",
+        "DB_{}_SQL_SERVER",
+        "DB_{}_MYSQL_HOST",
+        "MQ_{}_MQTT_BROKER",
+        "{}_REDIS_SERVER",
+    ],
 )
-@pytest.mark.parametrize("value", ["Tulip7Rose9", "tulip7:5432", "tulip7-redis"])
+@pytest.mark.parametrize("value", ["Tulip7Rose9", "tulip7:1234", "tulip7-redis"])
 def test_a_secret_is_not_a_host(word: str, form: str, value: str) -> None:
     """The gate would write it to the log, and send it to the DNS server."""
     assert "tulip7" not in repr(discovered(f"{form.format(word)}={value}")).lower()

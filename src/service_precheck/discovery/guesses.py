@@ -195,7 +195,9 @@ def _text(address: Address) -> str:
     """Return the target without credentials that proves the most about an address."""
     assert address.port
     place, service = host_port(address.host, address.port), address.service
-    if service and service.serves_http and not service.probe:
+    # Several applications may share such an address, and `/` may lead to the one that waits.
+    may_be_shared = address.has_path and address.port in (80, 443)
+    if service and service.serves_http and not service.probe and not may_be_shared:
         # A proxy in front of it would keep a connection open, even without a server.
         service = service_named("http")
     is_native_port = service and service.native and address.port in service.native.ports

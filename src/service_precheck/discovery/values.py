@@ -46,6 +46,7 @@ class Address(NamedTuple):
     """One host in a value. `port` and `service` are None if the value does not show them.
 
     is_database: True if the form of the value is that of a database's connection string.
+    has_path: True if an HTTP URL has a path.
     is_assumed: True if the service is only one of several that the host may run.
     is_srv: True if the host is the name of MongoDB's SRV record.
     option: the position of the option that names the host, in a value such as that of JAVA_OPTS.
@@ -56,6 +57,7 @@ class Address(NamedTuple):
     service: KnownService | None = None
     is_database: bool = False
     is_http: bool = False
+    has_path: bool = False
     uses_tls: bool = False
     is_srv: bool = False
     is_assumed: bool = False
@@ -108,8 +110,10 @@ def _in_url(text: str) -> list[Address]:
         # In `redis://cache,password=a,b`, the password would pass for further hosts.
         raise Skip(UNREADABLE)
     if scheme in ("http", "https"):
+        has_path = after.removeprefix(authority).strip("/") != ""
+        web = Address("", is_http=True, has_path=has_path, uses_tls=scheme == "https")
         return [
-            Address(host, port or default_port(scheme), is_http=True, uses_tls=scheme == "https")
+            web._replace(host=host, port=port or default_port(scheme))
             for host, port in _in_authority(after)
         ]
     if scheme in _TRANSPORTS:
