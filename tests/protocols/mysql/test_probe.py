@@ -747,6 +747,14 @@ def test_a_process_abandons_one_login(options: str, is_ready: bool) -> None:
     assert is_ready or "then restart the gate" in states[-1].verdict.hint
 
 
+def test_an_abandoned_login_without_a_refusal() -> None:
+    """It counts even if the server closes the connection instead."""
+    with Server(converse(greeting(), packet(2, b"\xfeclient_ed25519\0" + NONCE))) as server:
+        for _ in range(3):
+            assert check(target(server, options="#role=primary")).states[0].cause == "unsupported"
+    assert logins_of_app(server) == 1
+
+
 @pytest.mark.parametrize("options", ["#no-key-retrieval", "?allowPublicKeyRetrieval=false"])
 def test_a_target_that_forbids_the_servers_key(
     options: str, monkeypatch: pytest.MonkeyPatch

@@ -1,4 +1,4 @@
-"""Abandon a login only once in a process, so that the gate does not lock the account.
+"""Abandon a login only once, so that the gate does not lock the account.
 
 MySQL and MariaDB count an abandoned login as a failed one, even if the password is right. A few of
 these in a row lock an account that has a limit (`FAILED_LOGIN_ATTEMPTS`, `max_password_errors`). So
@@ -10,8 +10,7 @@ The gate cannot notice that without another login. So this verdict expires, and 
 counts as unchecked.
 """
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 
 from service_precheck.core.errors import NotReady
 from service_precheck.core.text import seconds
@@ -30,17 +29,14 @@ _ONLY_ONCE = "another try could lock the account"
 abandoned_logins: dict[object, tuple[Verdict, float]] = {}
 
 
-@contextmanager
-def at_most_once(target: Target) -> Iterator[None]:
-    """Run a block that logs in, unless this login was abandoned before. Raises NotReady."""
+def at_most_once(target: Target, probe: Callable[[], Verdict]) -> Verdict:
+    """Run a probe, unless this process has abandoned its login before. Raises NotReady."""
     login = _login_of(target)
     if login not in abandoned_logins:
         try:
-            yield
+            return probe()
         except AbandonedLogin as error:
             abandoned_logins[login] = error.verdict, clock.monotonic()
-        else:
-            return
     verdict, abandoned_at = abandoned_logins[login]
     if target.needs_login:
         verdict = verdict.replace(

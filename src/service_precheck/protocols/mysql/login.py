@@ -128,6 +128,9 @@ class Login:
                 if self._obstacle is not None and refusal.code in _ACCESS_DENIED:
                     raise self._obstacle from refusal
                 raise
+            except NotReady as error:
+                # The server counts an abandoned login even if its refusal does not arrive.
+                raise self._obstacle or error from None
             if message[0] == OK:
                 self._server.logged_in()
                 if self._obstacle is not None:

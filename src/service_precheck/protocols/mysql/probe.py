@@ -70,8 +70,7 @@ DELAYED_HINT = (
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
-    with abandoned.at_most_once(target):
-        return _probe(target, attempt)
+    return abandoned.at_most_once(target, lambda: _probe(target, attempt))
 
 
 def _probe(target: Target, attempt: Attempt) -> Verdict:
