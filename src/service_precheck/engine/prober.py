@@ -119,8 +119,8 @@ class Prober:
             return
         if leaf.pacing.refusals or leaf.pacing.last_attempt.aborted_handshakes:
             return
-        shortest_pause = max(leaf.plan.target.scheme.min_interval, verdict.retry_after or 0)
-        when = max(when, leaf.checked + shortest_pause)
+        min_delay = schedule.min_server_delay(leaf.plan.target.scheme.min_interval)
+        when = max(when, leaf.checked + max(min_delay, verdict.retry_after or 0))
         if when < leaf.pacing.due:
             self.probe_at(leaf, when)
 
@@ -340,7 +340,7 @@ class Prober:
         waited = leaf.checked - self._begun
         has_reached = _has_reached_server(leaf, verdict)
         if has_reached:
-            min_delay = max(schedule.MIN_SERVER_DELAY_SECONDS, leaf.plan.target.scheme.min_interval)
+            min_delay = schedule.min_server_delay(leaf.plan.target.scheme.min_interval)
         else:
             min_delay = schedule.MIN_UNREACHED_DELAY_SECONDS
         name_is_missing = verdict.cause == Cause.NAME_NOT_FOUND and not has_reached

@@ -61,6 +61,11 @@ def ceiling(waited: float, *, name_is_missing: bool = False) -> float:
     return min(MAX_DELAY_SECONDS, max(MAX_EARLY_DELAY_SECONDS, waited / STEADY_SECONDS))
 
 
+def min_server_delay(min_interval: float) -> float:
+    """Return the shortest delay after an attempt that reached a server of a scheme."""
+    return max(MIN_SERVER_DELAY_SECONDS, min_interval)
+
+
 def next_wait(
     waited: float, attempts: int, min_delay: float, draw: float, *, name_is_missing: bool = False
 ) -> float:

@@ -144,7 +144,7 @@ class Leaf(_BaseNode):
         return Value.UNPROVEN
 
     def can_be_skipped(self) -> bool:
-        """Return True if `#on-timeout=start` applies, and time is up or waiting cannot help."""
+        """Return True if the leaf is skippable, and time is up or waiting cannot help."""
         if not self.plan.skippable:
             return False
         if self.overdue:

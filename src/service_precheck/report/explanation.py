@@ -199,7 +199,7 @@ def _delay(target: Target, waited: float, attempts: int, *, draw: float) -> floa
     if target.scheme.name == "dns":
         min_delay = schedule.MIN_UNREACHED_DELAY_SECONDS
         return schedule.next_wait(waited, attempts, min_delay, draw, name_is_missing=True)
-    min_delay = max(schedule.MIN_SERVER_DELAY_SECONDS, target.scheme.min_interval)
+    min_delay = schedule.min_server_delay(target.scheme.min_interval)
     return schedule.next_wait(waited, attempts, min_delay, draw)
 
 
