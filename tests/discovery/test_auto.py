@@ -18,7 +18,7 @@ from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.ports import free_port
 from tests.helpers.process import call, run
-from tests.helpers.sockets import Behaviour, Server, answer, close, hang, reset, say
+from tests.helpers.sockets import Behaviour, Connection, Server, answer, close, hang, reset, say
 from tests.helpers.tls import TLS, Authority
 from tests.monitor.running import until
 from tests.protocols.mysql.scripted import error
@@ -85,6 +85,20 @@ def test_a_server_that_starts_behind_tls(enter: Enter, authority: Authority) -> 
     assert ask_auto(REDIS_URL=f"rediss://{server.address}").cause == "starting"
 
 
+def test_tls_that_the_settings_do_not_show(enter: Enter, authority: Authority) -> None:
+    """After an alert, the probe starts again over TLS."""
+    tls, alert = TLS(authority.issue()), b"\x15\x03\x03\x00\x02\x02\x46"
+
+    def behave(connection: Connection) -> None:
+        if connection is server.connections[0]:
+            say(alert, close)(connection)
+        elif tls.accept(connection):
+            say(LOADING)(connection)
+
+    server = enter(Server(behave))
+    assert ask_auto(REDIS_HOST=server.address).cause == "starting"
+
+
 @pytest.mark.parametrize("url", ["rediss://{}", "tls://{}"])
 def test_a_proxy_that_ends_tls(url: str, enter: Enter, authority: Authority) -> None:
     """The handshake alone does not show that it has a server."""
@@ -114,10 +128,21 @@ def test_an_overall_timeout_replaces_the_default(monkeypatch: pytest.MonkeyPatch
         wait("auto", timeout=0.3)
     with pytest.raises(WaitTimeout):
         asyncio.run(wait_async("auto", timeout=0.3))
-    assert gate.run(["auto"], os.environ) == 0
-    assert gate.run(["--timeout=300ms", "auto"], os.environ) == 124
-    # The Action sets this variable.
-    assert gate.run(["auto"], {**os.environ, "PRECHECK_TIMEOUT": "300ms"}) == 124
+
+
+@pytest.mark.parametrize(
+    ("words", "variables", "timeout"),
+    [([], {}, 60), (["--timeout=5m"], {}, None), ([], {"PRECHECK_TIMEOUT": "5m"}, None)],
+    ids=["default", "option", "the Action"],
+)
+def test_the_commands_timeout_replaces_the_default(
+    words: list[str], variables: dict[str, str], timeout: int | None
+) -> None:
+    """Without a timeout of its own, a dead server fails the gate."""
+    with patch.object(gate, "wait") as waiting:
+        gate.run([*words, "auto"], {"REDIS_HOST": "cache", **variables})
+    (guess,) = waiting.call_args.args[0].members
+    assert guess.option("timeout") == timeout
 
 
 @pytest.mark.slow

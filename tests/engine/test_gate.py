@@ -623,7 +623,7 @@ def test_a_gate_that_has_waited_long_can_be_opened_by_hand(sim: Simulation) -> N
     """It asks every second, even if its attempts are far apart."""
     sim.returns("a", DOWN)
     sim.reason_to_open = lambda: "incident 42" if sim.now - sim.begun >= 1000.5 else ""
-    outcome = sim.run("x://a", interval=3600.0)
+    outcome = sim.run("x://a", interval=3600.0, timeout=2000.0)
     assert (outcome.status, outcome.opened_by_hand) == (ExitStatus.OPEN, "incident 42")
     assert 1000.5 <= outcome.waited <= 1001.5
 

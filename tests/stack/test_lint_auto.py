@@ -6,6 +6,7 @@ import pytest
 import yaml
 
 from service_precheck.stack.lint.rules import findings
+from service_precheck.stack.model.needs.edges import wait_edges
 from tests.helpers.process import call
 from tests.stack.builders import (
     Json,
@@ -43,6 +44,17 @@ def client(variables: Json, targets: str = "auto", base: Json | None = None) -> 
 def test_rules(variables: Json, targets: str, expected: list[str]) -> None:
     """A guess only delays a start, so its problems are warnings."""
     assert verdicts(client(variables, targets), *SERVERS) == expected
+
+
+@pytest.mark.parametrize(("target", "is_limited"), [("auto", False), ("auto#timeout=1m", True)])
+def test_a_gate_with_a_timeout(target: str, is_limited: bool) -> None:
+    """`--timeout` makes the gate fail instead of starting without its guess."""
+    web = workload("web", "--timeout=5m", target)
+    (gate,) = web["spec"]["template"]["spec"]["initContainers"]
+    gate["env"] = [{"name": "MYSQL_HOST", "value": "db"}]
+    stack = graph_of(web, *SERVERS).stack
+    edges = [edge for client in stack.workloads for edge in wait_edges(client, stack)]
+    assert [edge.is_limited for edge in edges] == [is_limited]
 
 
 def test_a_cycle() -> None:

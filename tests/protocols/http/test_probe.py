@@ -354,7 +354,7 @@ def test_502_and_504_come_from_a_proxy(enter: Enter, ask: Ask) -> None:
     )
     for path, status in (("/dead", "502"), ("/slow", "504")):
         verdict = ask(f"{nginx.url}{path}")
-        assert verdict.cause == "unexpected-status"
+        assert verdict.cause == "not-ready"
         assert f" {status} " in verdict.seen
         assert "the service behind it" in verdict.hint
 
