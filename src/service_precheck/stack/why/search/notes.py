@@ -129,7 +129,7 @@ def unready_resources(cluster: Cluster) -> list[str]:
     sentences = [f"{item} {item.verdict.seen}" for item in operators.not_ready(cluster)]
     found = _note("According to their operators", sorted(sentences))
     if any(reply.error for reply in cluster.requests.custom_resources()):
-        found.append("kubectl could not list all custom resources, so some may report a failure.")
+        found.append("kubectl could not list all custom resources, so some may have failed.")
     return found
 
 
