@@ -106,11 +106,19 @@ def check(*targets: str) -> Outcome:
     If there is nothing to check, because `auto` finds no server, the outcome is not ready.
     Raises `UsageError` for invalid arguments.
     """
-    return look(parsed(targets))
+    return check_all(parsed(targets))
+
+
+def check_all(root: Group, on_defect: Callable[[BaseException], None] | None = None) -> Outcome:
+    """Do what `check` does. `root` contains the targets, already parsed. See `look`."""
+    if not root.members:
+        # A script must not take a mistyped setting for a healthy server.
+        return Outcome(ExitStatus.FAILED, 0.0, ())
+    return look(root, on_defect)
 
 
 def look(root: Group, on_defect: Callable[[BaseException], None] | None = None) -> Outcome:
-    """Probe each target once, as `check` does. `root` contains the targets, already parsed.
+    """Probe each target in `root` once. Without any target, the outcome is ready.
 
     `on_defect` receives each unexpected exception of a probe.
     """

@@ -13,6 +13,7 @@ import pytest
 from service_precheck import Monitor, WaitTimeout, check, wait, wait_async
 from service_precheck.cli import gate
 from service_precheck.discovery import guesses
+from service_precheck.library import look, parsed
 from tests.helpers.attempts import ask_auto
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
@@ -193,6 +194,8 @@ def test_a_check_of_nothing_fails(target: str) -> None:
     assert json.loads(call("check", "--output=json", target).stdout)["ready"] is False
     with patch.dict(os.environ, clear=True):
         assert not check(target).ready
+        # The monitor uses this, and an application without servers must still start.
+        assert look(parsed((target,))).ready
 
 
 @pytest.mark.parametrize("value", ["redis://:tulip7@cache", "Host=db;Password=tulip7"])

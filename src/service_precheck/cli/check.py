@@ -8,7 +8,7 @@ import shutil
 from collections.abc import Mapping
 
 from service_precheck.arguments import FROM
-from service_precheck.library import look
+from service_precheck.library import check_all
 from service_precheck.report import output, results
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import choice
@@ -29,7 +29,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Probe the targets once, print the results, and return the exit status."""
     request = SYNTAX.read_targets(arguments, environment, probed=True)
     root = SYNTAX.expand(request.root, environment, optional=False)
-    outcome = look(root, output.write_traceback)
+    outcome = check_all(root, output.write_traceback)
     if request.options["output"] == "json":
         print(json.dumps(results.document(outcome), indent=2))
     else:

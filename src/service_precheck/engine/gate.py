@@ -257,9 +257,6 @@ class Gate:
         tree = self._tree
         if self._cancelled:
             return ExitStatus.TIMED_OUT
-        if self.settings.once and not tree.leaves:
-            # A check that has checked nothing proves nothing.
-            return ExitStatus.FAILED
         if self.settings.once and tree.unchecked:
             return None
         for node in self._deadlines.passed(now):
