@@ -377,7 +377,7 @@ def _has_new_cause(node: Node, dependency: Dependency) -> bool:
 def _is_unfinished(verdict: Verdict) -> bool:
     """Return True if a probe broke off its exchange with the server, and requires a pause."""
     cause = verdict.cause or ""
-    broke_off = cause in (Cause.NO_REPLY, Cause.UNSUPPORTED, *TLS_CAUSES)
+    broke_off = cause in (Cause.NO_REPLY, *TLS_CAUSES)
     return broke_off and verdict.retry_after is not None
 
 
