@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable
 from enum import Enum, auto
 from functools import lru_cache
-from itertools import dropwhile, pairwise
+from itertools import pairwise
 from typing import NamedTuple
 
 from service_precheck.catalogue.rows import Category, KnownService
@@ -171,14 +171,15 @@ class Key(NamedTuple):
         return self.meaning is Meaning.CREDENTIAL or self.is_no_destination
 
     @property
-    def may_be_secret(self) -> bool:
+    def suggests_secret(self) -> bool:
         """True for `REDIS_TOKEN_HOST`, but not for `TOKEN_REDIS_HOST`, the cache for tokens."""
         if not self.says_host:
             return secret_names.is_probably_secret(self.name)
-        from_service = dropwhile(
-            lambda word: not (word in CATEGORIES or _product(word)), self.words
-        )
-        return secret_names.is_probably_secret("_".join(from_service))
+        for position, word in enumerate(self.words):
+            if word in CATEGORIES or _product(word):
+                # The words before the service only say what the application uses it for.
+                return secret_names.is_probably_secret("_".join(self.words[position:]))
+        return False
 
     @property
     def is_address(self) -> bool:

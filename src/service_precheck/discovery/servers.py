@@ -80,7 +80,7 @@ class Settings:
             if is_expected:
                 raise
             return []
-        if found and key.may_be_secret and not all(map(_shows_its_kind, addresses)):
+        if found and key.suggests_secret and not all(map(_shows_its_kind, addresses)):
             raise Skip("its name shows that it may contain a secret")
         if found and key.is_no_destination:
             raise Skip("its name shows that the application does not connect to it")
