@@ -16,6 +16,37 @@ MAX_OLD_SECRET_CHARACTERS = 4096
 _current: ContextVar[Secrets | None] = ContextVar("secrets", default=None)
 
 
+class Password:
+    """A password that shows as `***` in every text, also in tracebacks. An empty one is false."""
+
+    __slots__ = ("_value",)
+
+    def __init__(self, value: str = "") -> None:
+        self._value = value
+
+    def reveal(self) -> str:
+        """Return the password itself, to send it to its server or to mask it."""
+        return self._value
+
+    def __bool__(self) -> bool:
+        return bool(self._value)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Password) and other._value == self._value
+
+    def __hash__(self) -> int:
+        return hash(self._value)
+
+    def __str__(self) -> str:
+        return "***" if self else ""
+
+    def __repr__(self) -> str:
+        return f"Password({str(self)!r})"
+
+
+NO_PASSWORD = Password()
+
+
 class Secrets:
     """The secrets of one target.
 
