@@ -28,7 +28,7 @@ from service_precheck.net.tls_settings import Settings
 from service_precheck.targets import schemes
 from service_precheck.targets.options.security import PASSWORD_OPTIONS
 from service_precheck.targets.parsing.grammar import parse
-from service_precheck.targets.target import Form, Option, Scheme
+from service_precheck.targets.target import AnyOption, Form, Scheme
 from service_precheck.targets.values import VARIABLE
 from tests.helpers.attempts import probe
 from tests.helpers.facts import facts_of, path_of
@@ -231,7 +231,7 @@ def secrets(scheme: Scheme, secret: Path, place: str) -> Iterator[str]:
             yield f"{login}#{option.name}={value}{needed}"
 
 
-def is_secret(option: Option) -> bool:
+def is_secret(option: AnyOption) -> bool:
     """Return True if the option's value is a secret, or names the file or variable that contains
     it."""
     return option.secret or option.kind is VARIABLE or option.name.endswith("-file")

@@ -44,13 +44,13 @@ from service_precheck.cli import (
 from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
 from service_precheck.targets.parsing import auto
+from service_precheck.targets.target import AnyOption
 from service_precheck.targets.values import FLAG
 from tools import docs_api, scheme_tables
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from service_precheck.targets.target import Option
 
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
@@ -143,21 +143,21 @@ def code(text: str) -> str:
     return f"`{text}`" if text else ""
 
 
-def value(option: Option) -> str:
+def value(option: AnyOption) -> str:
     """Return the form that an option's value must have, such as `DURATION`."""
     return "" if option.kind is FLAG else code(option.kind.shape)
 
 
-def default(option: Option) -> str:
+def default(option: AnyOption) -> str:
     return "" if option.kind is FLAG and not option.default else code(option.default_text())
 
 
-def meaning(option: Option) -> str:
+def meaning(option: AnyOption) -> str:
     repeated = " (may be repeated)" if option.many else ""
     return f"{option.meaning}{repeated}"
 
 
-def option_row(option: Option, names: Iterable[str], *more: str) -> tuple[str, str]:
+def option_row(option: AnyOption, names: Iterable[str], *more: str) -> tuple[str, str]:
     """Return the usage of an option, and its meaning. Two columns also fit a phone."""
     # The site would show the backslash that a table needs before a `|`.
     choices = option.kind.shape.split("|")

@@ -19,14 +19,14 @@ from typing import TYPE_CHECKING
 
 from service_precheck.core import remedies
 from service_precheck.core.runtime import Runtime
-from service_precheck.probe_steps.aws import AWS_IAM, AWS_REGION
 from service_precheck.probe_steps.migrations.needs import MIGRATION_OPTIONS
 from service_precheck.probe_steps.migrations.tools import TOOLS
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import GROUP_OPTIONS
 from service_precheck.targets.options import security
 from service_precheck.targets.options.proxies import PROXY
-from service_precheck.targets.target import COMMON
+from service_precheck.targets.options.security import AWS_IAM, AWS_REGION
+from service_precheck.targets.target import COMMON, AnyOption
 from service_precheck.targets.values import FLAG, write_duration
 from tests.helpers.facts import facts_of
 
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
-    from service_precheck.targets.target import Option, Scheme
+    from service_precheck.targets.target import Scheme
 
 KINDS = ("proves", "options", "details", "shared", "schemes", "migrations", "causes")
 RUNTIMES = {
@@ -105,7 +105,7 @@ def listed(words: Iterable[str], form: str = "{}") -> str:
     return ", ".join(f"`{form.format(word)}`" for word in dict.fromkeys(words))
 
 
-def option_row(option: Option, remark: str = "") -> tuple[str, str]:
+def option_row(option: AnyOption, remark: str = "") -> tuple[str, str]:
     """Return how to write an option, and its meaning."""
     is_flag = option.kind is FLAG
     default = "" if is_flag else option.default_text()
@@ -118,7 +118,7 @@ def option_row(option: Option, remark: str = "") -> tuple[str, str]:
     return forms, f"{option.meaning} ({details})" if details else option.meaning
 
 
-def option_table(rows: Iterable[Option]) -> str:
+def option_table(rows: Iterable[AnyOption]) -> str:
     return two_columns(("option", "meaning"), map(option_row, rows))
 
 

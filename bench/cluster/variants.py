@@ -24,6 +24,7 @@ from typing import Any
 from bench.competitors import GATE, NSLOOKUP, WAIT4X
 from bench.launch import Failed
 from service_precheck.cli.gate import understand
+from service_precheck.protocols.http.options import JSON
 from service_precheck.targets.groups import Group, Node, leaves
 from service_precheck.targets.target import Target
 from tools.cluster.images import REGISTRY
@@ -157,7 +158,7 @@ def _found_by(target: Target) -> str:
     """Return wait4x's query for an array element that has all the values that the target
     requires."""
     query = ""
-    for text in target.texts("json"):
+    for text in target[JSON]:
         where, _, value = text.partition(":")
         array, _, field = where.partition("[0].")
         wanted = value if value.isdigit() else f'"{value}"'

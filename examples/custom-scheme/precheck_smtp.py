@@ -34,12 +34,13 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         code, words = greeting[:4].rstrip(" -"), greeting[4:]
         if code != "220":
             raise blocked("not-ready", f"{server.peer} greets with {greeting!r}, not 220")
-        domain = target.text("domain")
+        domain = target[DOMAIN]
         if domain and words.split(" ")[0] != domain:
             raise blocked("unexpected-body", f"{server.peer} greets as {words!r}, not as {domain}")
         return ready(f"{server.peer} greets as {words}")
 
 
+DOMAIN = Option("domain", TEXT, "the name that the server must greet with", "")
 SMTP = Scheme(
     "smtp",
     Form.HOST_PORT,
@@ -47,7 +48,7 @@ SMTP = Scheme(
     proves="a mail server greets",
     not_proves="that the server accepts your mail",
     example="smtp://mail.shop.svc",
-    options=(Option("domain", TEXT, "the name that the server must greet with"),),
+    options=(DOMAIN,),
     port=25,
     min_interval=1.0,
 )

@@ -14,7 +14,7 @@ from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageE
 from service_precheck.core.runtime import Runtime
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.foreign_syntax import Operand, option_advice
-from service_precheck.targets.target import Option
+from service_precheck.targets.target import AnyOption, Option
 from service_precheck.targets.values import DURATION, FLAG, PATH, choice
 
 GATE = "service-precheck"
@@ -124,7 +124,7 @@ class Arguments:
 class Parser(argparse.ArgumentParser):
     """The parser for a table of options. It collects the texts of each option in a list."""
 
-    def __init__(self, program: str, table: Sequence[Option]) -> None:
+    def __init__(self, program: str, table: Sequence[AnyOption]) -> None:
         super().__init__(
             program,
             formatter_class=partial(argparse.RawDescriptionHelpFormatter, width=HELP_COLUMNS),
@@ -139,7 +139,7 @@ class Parser(argparse.ArgumentParser):
         """Raise ArgumentError instead of printing the message, which may contain a secret."""
         raise argparse.ArgumentError(None, message)
 
-    def _add_option(self, option: Option) -> None:
+    def _add_option(self, option: AnyOption) -> None:
         meaning = option.meaning
         if option.kind is not FLAG and (default := option.default_text()):
             meaning += f" (default: {default})"
@@ -165,13 +165,13 @@ class _Word(str):  # noqa: SLOT000 it has attributes
     typed = ""
 
 
-def spellings(option: Option) -> list[str]:
+def spellings(option: AnyOption) -> list[str]:
     """Return the names of an option on the command line, such as `-v` and `--verbose`."""
     short = _SHORT_NAMES.get(option.name)
     return [short, f"--{option.name}"] if short else [f"--{option.name}"]
 
 
-def variable(option: Option) -> str:
+def variable(option: AnyOption) -> str:
     """Return the name of an option's environment variable."""
     return VARIABLE_PREFIX + option.name.upper().replace("-", "_")
 
@@ -208,7 +208,10 @@ def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]
 
 
 def read_arguments(
-    arguments: Sequence[str], program: str, table: Sequence[Option], environment: Mapping[str, str]
+    arguments: Sequence[str],
+    program: str,
+    table: Sequence[AnyOption],
+    environment: Mapping[str, str],
 ) -> Arguments:
     """Read a command line. For a missing option, use its variable, or else its default."""
     words = _words(before_command(arguments), table)
@@ -265,7 +268,7 @@ def with_advice(errors: Sequence[InvalidInput], arguments: Sequence[str]) -> lis
     ]
 
 
-def _words(arguments: Sequence[str], table: Sequence[Option]) -> list[_Word]:
+def _words(arguments: Sequence[str], table: Sequence[AnyOption]) -> list[_Word]:
     """Return the arguments with their numbers, in the spelling that `Parser` expects."""
     flags_with_value = tuple(f"--{option.name}=" for option in table if option.kind is FLAG)
     words = []
@@ -285,7 +288,9 @@ def _words(arguments: Sequence[str], table: Sequence[Option]) -> list[_Word]:
     return words
 
 
-def _read_rest(words: list[str], parsed: Arguments, program: str, table: Sequence[Option]) -> None:
+def _read_rest(
+    words: list[str], parsed: Arguments, program: str, table: Sequence[AnyOption]
+) -> None:
     """Sort the words that argparse does not know into operands and unknown options."""
     # The word after an unknown option may be its value, such as a password. No message may show it.
     possible_value = None
@@ -310,7 +315,7 @@ def _read_rest(words: list[str], parsed: Arguments, program: str, table: Sequenc
 
 
 def _unknown_option(
-    word: str, parsed: Arguments, program: str, table: Sequence[Option]
+    word: str, parsed: Arguments, program: str, table: Sequence[AnyOption]
 ) -> InvalidInput:
     """Return the error about an unknown option, without its value."""
     name = re.split(r"[=\s]", word)[0]
@@ -329,7 +334,7 @@ def _unknown_option(
 
 
 def _malformed_option(
-    error: argparse.ArgumentError, program: str, table: Sequence[Option]
+    error: argparse.ArgumentError, program: str, table: Sequence[AnyOption]
 ) -> InvalidInput:
     """Return our error for one of argparse, whose own text repeats the input."""
     names = (error.argument_name or "").split("/")
@@ -341,7 +346,7 @@ def _malformed_option(
     return InvalidInput("unknown option", f"{program} --help lists all options", given=shown)
 
 
-def _read_values(option: Option, texts: Sequence[str], place: str, parsed: Arguments) -> None:
+def _read_values(option: AnyOption, texts: Sequence[str], place: str, parsed: Arguments) -> None:
     """Set an option to the last of these values, or to all if it may be repeated."""
     values = []
     # Before Python 3.13, argparse turns the value in `--from=--` into an empty list.

@@ -11,6 +11,9 @@ A scheme consists of two things:
   "ready" proves. `gone` lists the causes that prove that a target is gone, for `not(...)`. By
   default, these are a missing name and a refused connection.
 
+Keep each `Option(...)` in a constant, and read its value with `target[OPTION]`. A type checker
+knows the type of that value. `password(target)` returns the password to send.
+
 To reject a target, the scheme's `check` yields `InvalidInput(problem, correction)`. To reject a
 value, an option's `ValueKind` raises `invalid(problem, correction)`.
 
@@ -19,7 +22,7 @@ Register the object as an entry point in the group `service_precheck.schemes`.
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, NotReady, blocked, invalid
-from service_precheck.core.secrets import keep_secret, printable
+from service_precheck.core.secrets import Password, keep_secret, printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.stream import Stream
@@ -30,6 +33,7 @@ from service_precheck.targets.options.security import (
     ON_AUTH_REFUSED,
     TLS,
     TLS_OPTIONS,
+    USER,
     check_credentials,
     check_tls_choice,
 )
@@ -60,12 +64,14 @@ __all__ = [
     "TEXT",
     "TLS",
     "TLS_OPTIONS",
+    "USER",
     "Attempt",
     "Cause",
     "Form",
     "InvalidInput",
     "NotReady",
     "Option",
+    "Password",
     "Scheme",
     "Stream",
     "Target",

@@ -4,7 +4,7 @@ import pytest
 
 from service_precheck import UsageError, check
 from service_precheck.system import extras
-from service_precheck.targets.options.security import wants_tls
+from service_precheck.targets.options.security import INSECURE, wants_tls
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.aws import STATIC
@@ -52,7 +52,7 @@ def test_verification_is_implied(url: str, flag: str) -> None:
     target = grammar.parse(url + flag)
     assert isinstance(target, Target)
     assert wants_tls(target)
-    assert not target.flag("insecure")
+    assert not target[INSECURE]
 
 
 @pytest.mark.parametrize("server", SERVERS)

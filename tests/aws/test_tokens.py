@@ -28,7 +28,7 @@ CHINA = "shop.c9akciq32.rds.cn-north-1.amazonaws.com.cn"
 def token_of(target: Target | Group) -> str:
     """Return the password with which a target logs in."""
     assert isinstance(target, Target)
-    return aws.with_token(target, Attempt(clock.monotonic() + 30, Shared())).password
+    return aws.with_token(target, Attempt(clock.monotonic() + 30, Shared())).password.reveal()
 
 
 @pytest.mark.parametrize("session", [SESSION, ""], ids=["temporary", "permanent"])

@@ -193,7 +193,7 @@ SMTP = Scheme("smtp", "host:port", probe, proves="", not_proves="", example="smt
     ("body", "reason"),
     [
         ("raise blocked('no-worker', 'nobody')", "'no-worker' is not a valid Cause"),
-        ("target.text('queue')", "smtp:// declares no option #queue"),
+        ("target[Option('queue', None, '')]", "smtp:// declares no option #queue"),
     ],
 )
 def test_check_shows_the_defect_of_a_probe(tmp_path: Path, body: str, reason: str) -> None:

@@ -14,6 +14,7 @@ from service_precheck import Monitor, WaitTimeout, check, wait, wait_async
 from service_precheck.cli import gate
 from service_precheck.discovery import guesses
 from service_precheck.library import look, parsed
+from service_precheck.targets.target import TIMEOUT
 from tests.helpers.attempts import ask_auto
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
@@ -143,7 +144,7 @@ def test_the_commands_timeout_replaces_the_default(
     with patch.object(gate, "wait") as waiting:
         gate.run([*words, "auto"], {"REDIS_HOST": "cache", **variables})
     (guess,) = waiting.call_args.args[0].members
-    assert guess.option("timeout") == timeout
+    assert guess[TIMEOUT] == timeout
 
 
 @pytest.mark.slow

@@ -8,6 +8,7 @@ from service_precheck.discovery.guesses import MAX_TARGETS, Discovery, discover
 from service_precheck.targets.groups import leaves, may_start_without
 from service_precheck.targets.parsing import auto
 from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.target import TIMEOUT
 
 POD = ("shop-0", "10.1.0.7")
 
@@ -172,7 +173,7 @@ def test_timeouts(target: str, has_timeout: bool, expected: list[int | None]) ->
     urls = "postgres://db", "redis://kv", "memcached://kv", "sentinel://a;sentinel://b", "amqp://mq"
     values = {f"URL_{number}": url for number, url in enumerate(urls)}
     found = discover(values, auto.read(target), (), None, has_timeout=has_timeout).targets
-    assert [node.option("timeout") for node in found] == expected
+    assert [node[TIMEOUT] for node in found] == expected
     assert [may_start_without(node) for node in found] == list(map(bool, expected))
 
 

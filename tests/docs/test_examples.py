@@ -19,6 +19,7 @@ from service_precheck.cli.gate import understand
 from service_precheck.cli.sources import Request
 from service_precheck.core.project import DEFAULT_IMAGE
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import ON_LOST
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
@@ -193,7 +194,7 @@ def test_monitor_example() -> None:
     assert sidecar["command"] == alone["command"] == ["precheck", "monitor"]
     app, *others = monitor.SYNTAX.read_targets(sidecar["args"], needs).root.members
     assert tuple(others) == shared
-    assert app.option("on-lost") == "stay"
+    assert app[ON_LOST] == "stay"
     page = (ROOT / "docs/guides/sidecar.md").read_text()
     (block,) = re.findall(r"<!-- sidecar -->\n```yaml\n(.*?)```", page, re.DOTALL)
     assert yaml.safe_load(block) == {"initContainers": [sidecar]}
@@ -229,7 +230,7 @@ def test_airflow_workers_have_a_monitor(tmp_path: Path) -> None:
     targets = as_in_the_pod(
         path, sidecar["args"], tmp_path, monitor.SYNTAX.read_targets
     ).root.members
-    assert [target.option("on-lost") for target in targets] == ["stay", "stay", "stay", "leave"]
+    assert [target[ON_LOST] for target in targets] == ["stay", "stay", "stay", "leave"]
 
 
 @pytest.mark.system

@@ -84,7 +84,10 @@ def _probe(text: str, place: str, script: bytes) -> Verdict:
     target = grammar.parse(_text_at(text, place))
     assert isinstance(target, Target)
     verdict = ask_in_memory(target, script, _authority())
-    check(verdict, [secret for secret in (target.password, "s3cret", "recorded-token") if secret])
+    check(
+        verdict,
+        [secret for secret in (target.password.reveal(), "s3cret", "recorded-token") if secret],
+    )
     return verdict
 
 

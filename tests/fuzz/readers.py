@@ -108,7 +108,7 @@ def settings(data: bytes) -> str:
             for target in leaves(node):
                 assert target.scheme.name in allowed
                 assert own_options.issuperset(dict(target.given))
-                assert target.user + target.password + target.path in ("", "/")
+                assert target.user + target.password.reveal() + target.path in ("", "/")
                 shown += [target.spelled(), *target.found_in]
     return _safe(" ".join(shown))
 

@@ -20,8 +20,11 @@ from hypothesis import strategies as st
 from service_precheck import CallLimits, UsageError
 from service_precheck.integrations.django import databases, project
 from service_precheck.integrations.django.services import cache_urls
+from service_precheck.protocols.redis.options import SENTINEL_PASSWORD
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.options.readiness import ROLE
 from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.target import OPTIONAL, RUNBOOK
 
 Settings = dict[str, Any]
 SECRET = "kettle-of-fish"
@@ -157,7 +160,7 @@ def test_passwords(password: str) -> None:
     others |= broker("amqp://a;amqp://b", PASSWORD=password)
     for engine, host in (("postgresql", "a,b"), ("mysql", "a")):
         found = read(database(engine, HOST=host, PASSWORD=password) | others)
-        assert {leaf.password for leaf in leaves(found.root())} == {password}
+        assert {leaf.password.reveal() for leaf in leaves(found.root())} == {password}
 
 
 @pytest.mark.parametrize(
@@ -193,8 +196,8 @@ def test_precheck_setting() -> None:
     precheck = {"skip": ["db"], "targets": ["a:1#name=broker"], "options": {"cache": options}}
     values = cache(REDIS, ["redis://a", "redis://b"]) | broker("amqp://") | {"PRECHECK": precheck}
     group, own = read(values).targets
-    assert (group.option("optional"), group.option("runbook")) == (True, "https://wiki/a#b")
-    assert [leaf.text("role") for leaf in leaves(group)] == ["primary", "primary"]
+    assert (group[OPTIONAL], group[RUNBOOK]) == (True, "https://wiki/a#b")
+    assert [leaf[ROLE] for leaf in leaves(group)] == ["primary", "primary"]
     assert str(own) == "a:1#name=broker"
 
 
@@ -237,7 +240,7 @@ def test_credentials_of_sentinels(password: str) -> None:
     hosts, url = [("a", 1), ("b", 2)], f"redis://:{SECRET}@main"
     config = cache(DJANGO_REDIS, url, SENTINELS=hosts, SENTINEL_KWARGS=own)["CACHES"]["default"]
     first, _ = leaves(parse(cache_urls(config)[0]))
-    assert (first.password, first.text("sentinel-password")) == (SECRET, password)
+    assert (first.password.reveal(), first[SENTINEL_PASSWORD]) == (SECRET, password)
     assert str(first).endswith("#sentinel-user=watcher#sentinel-password=***")
 
 

@@ -8,7 +8,11 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.probe_steps.migrations.needs import NeededMigrations, read_needs
+from service_precheck.probe_steps.migrations.needs import (
+    MIGRATION_TABLE,
+    NeededMigrations,
+    read_needs,
+)
 from service_precheck.probe_steps.migrations.tools import TOOLS, MigrationTool
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
@@ -205,7 +209,7 @@ def test_the_url_of_the_tool(url: str, table: str, wait: str) -> None:
     """The gate reads the database and the table to which a tool with this URL writes."""
     target = grammar.parse(url + wait)
     assert isinstance(target, Target)
-    assert (target.path, target.text("migration-table")) == ("/shop", table)
+    assert (target.path, target[MIGRATION_TABLE]) == ("/shop", table)
 
 
 def test_a_table_in_the_url_requires_nothing() -> None:

@@ -18,7 +18,7 @@ from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError
 from service_precheck.core.project import VERSION
 from service_precheck.targets.parsing.foreign_syntax import _FOREIGN_OPTIONS
-from service_precheck.targets.target import Option
+from service_precheck.targets.target import AnyOption
 from service_precheck.targets.values import FLAG
 from tests.helpers.fixtures import Enter
 from tests.helpers.process import CLI, PATIENT_GATE, SOURCE, Finished, Gate, run
@@ -474,7 +474,7 @@ SAMPLES = {
 
 @pytest.mark.parametrize("option", GATE_OPTIONS, ids=lambda option: option.name)
 def test_every_option_and_its_variable(
-    option: Option, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    option: AnyOption, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each option of the gate has an environment variable with the same effect."""
     monkeypatch.chdir(tmp_path)

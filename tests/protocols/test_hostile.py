@@ -302,7 +302,7 @@ def test_the_server_does_not_speak_tls(
     leaf = parse(text)
     assert isinstance(leaf, Target)
     # A recording may contain a token instead of a password.
-    for secret in (leaf.password or "recorded-token", "recorded-token"):
+    for secret in (leaf.password.reveal() or "recorded-token", "recorded-token"):
         assert secret.encode() not in received
 
 

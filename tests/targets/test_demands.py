@@ -3,6 +3,7 @@
 import pytest
 
 from service_precheck.core.errors import UsageError
+from service_precheck.protocols.postgresql.options import SESSION_OPTIONS
 from service_precheck.targets.parsing.grammar import parse, parse_all
 from service_precheck.targets.target import Target
 
@@ -165,7 +166,7 @@ def test_pgoptions(text: str, options: str) -> None:
     """As in libpq, the variable applies unless the target has options of its own."""
     (target,) = parse_all([(text, "")], {"PGOPTIONS": "-c search_path=other"}).members
     assert isinstance(target, Target)
-    assert target.text("options") == options
+    assert target[SESSION_OPTIONS] == options
 
 
 @pytest.mark.parametrize(

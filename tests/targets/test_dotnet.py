@@ -152,7 +152,7 @@ def test_options_in_the_wrong_place() -> None:
 
 def test_a_string_of_go() -> None:
     """A comma and a = in its password do not make it a string for Redis."""
-    assert next(leaves(read("env(A)", A="app:pa,ss=x@tcp(db)/shop"))).password == "pa,ss=x"
+    assert next(leaves(read("env(A)", A="app:pa,ss=x@tcp(db)/shop"))).password.reveal() == "pa,ss=x"
 
 
 def test_a_host_named_dotnet() -> None:
@@ -182,7 +182,7 @@ def test_a_password_in_its_own_variable(string: str, password: str) -> None:
     text = string.format("env(PW)")
     for written in (text, f"any({text.replace(',', '%2C')}, b)"):
         target = next(leaves(read(written, PW=password)))
-        assert (target.host, target.user, target.password) == ("db", "a@b", password)
+        assert (target.host, target.user, target.password.reveal()) == ("db", "a@b", password)
 
 
 @pytest.mark.slow
@@ -192,9 +192,9 @@ def test_a_password_in_quotes(string: str, password: str, mark: str) -> None:
     """The gate reads the same password as the driver, which does not decode `%23`."""
     value = string.format(mark + password.replace(mark, mark * 2) + mark)
     for text in ("env(A)", "any(env(A), b)"):
-        assert next(leaves(read(text, A=value))).password == password
+        assert next(leaves(read(text, A=value))).password.reveal() == password
     inside = read(string.format(f"{mark}a;env(PW){mark}"), PW=password)
-    assert next(leaves(inside)).password == f"a;{password}"
+    assert next(leaves(inside)).password.reveal() == f"a;{password}"
 
 
 @pytest.mark.slow

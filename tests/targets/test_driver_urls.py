@@ -4,9 +4,10 @@ import pytest
 
 from service_precheck import check
 from service_precheck.core.errors import UsageError
+from service_precheck.protocols.http.options import CONTAINS
 from service_precheck.system import extras
 from service_precheck.targets.groups import Node, leaves
-from service_precheck.targets.options.security import wants_tls
+from service_precheck.targets.options.security import INSECURE, VERIFY_CA, wants_tls
 from service_precheck.targets.parsing.grammar import parse, parse_all
 
 PG, MY, MONGO = "postgresql://app@db:5432/shop", "mysql://app@db:3306/shop", "mongodb://db:27017/"
@@ -122,8 +123,8 @@ def test_verify_ca(url: str, options: str, mode: str, checks_name: bool) -> None
     """Only the user's own CA file can replace the check of the name. `mode` is PGSSLMODE."""
     (target,) = leaves(from_variable(url, options, PGSSLMODE=mode))
     assert wants_tls(target)
-    assert not target.flag("insecure")
-    assert target.flag("verify-ca") != checks_name
+    assert not target[INSECURE]
+    assert target[VERIFY_CA] != checks_name
 
 
 @pytest.mark.parametrize(
@@ -182,7 +183,7 @@ def test_a_server_for_sqlite_is_not_ready_at_once() -> None:
 def test_a_password_that_resembles_an_option() -> None:
     """In a connection string, an & is ordinary text."""
     (target,) = leaves(parse("host=db user=app password=a&table=b"))
-    assert target.password == "a&table=b"
+    assert target.password.reveal() == "a&table=b"
 
 
 def test_a_sentinels_url_needs_a_name_for_a_role() -> None:
@@ -195,4 +196,4 @@ def test_texts_that_only_resemble_options() -> None:
     url = "http://api/?status=1&role=primary"
     (target,) = leaves(from_variable(url, "#contains=a&name=b#name=env(N)", N="R&D,status=1"))
     assert target.query == "status=1&role=primary"
-    assert (target.texts("contains"), target.name) == (("a&name=b",), "R&D,status=1")
+    assert (target[CONTAINS], target.name) == (("a&name=b",), "R&D,status=1")

@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import string
 from collections.abc import Callable
+from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, assume, example, given, settings
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import InvalidInput, UsageError
+from service_precheck.core.secrets import Password
 from service_precheck.core.verdict import ready
 from service_precheck.targets import schemes, values
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
@@ -22,9 +24,10 @@ from service_precheck.targets.target import (
     COMMON,
     NAME,
     OUTERMOST,
+    SUCCESSES,
     TIMEOUT,
+    AnyOption,
     Form,
-    Option,
     Scheme,
     Target,
 )
@@ -59,12 +62,12 @@ QUERIES = TAILS.filter(
 PATHS = st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"]), max_size=30)
 
 
-def values_of(option: Option) -> st.SearchStrategy[object] | None:
+def values_of(option: AnyOption) -> st.SearchStrategy[object] | None:
     """Generate values for an option.
 
     Return None if the option's values have a grammar of their own.
     """
-    known: dict[values.ValueKind, st.SearchStrategy[object]] = {
+    known: dict[values.ValueKind[Any], st.SearchStrategy[object]] = {
         values.TEXT: TEXTS,
         values.PATH: TEXTS,
         values.VARIABLE: TEXTS,
@@ -84,7 +87,7 @@ def values_of(option: Option) -> st.SearchStrategy[object] | None:
 
 
 @st.composite
-def given_options(draw: st.DrawFn, table: tuple[Option, ...]) -> tuple[tuple[str, object], ...]:
+def given_options(draw: st.DrawFn, table: tuple[AnyOption, ...]) -> tuple[tuple[str, object], ...]:
     """Generate options from a table, with values.
 
     Only an option that may be repeated appears twice.
@@ -104,7 +107,7 @@ def given_options(draw: st.DrawFn, table: tuple[Option, ...]) -> tuple[tuple[str
 
 
 @st.composite
-def targets(draw: st.DrawFn, common: tuple[Option, ...]) -> Target:
+def targets(draw: st.DrawFn, common: tuple[AnyOption, ...]) -> Target:
     """Generate targets of all built-in schemes.
 
     Besides the scheme's own options, they have those in `common`.
@@ -134,7 +137,7 @@ def targets(draw: st.DrawFn, common: tuple[Option, ...]) -> Target:
         assume(scheme.name in ("http", "https") or "@" not in str(parts["path"]))
         parts["query"] = draw(st.just("") | QUERIES)
         parts["user"] = draw(st.just("") | TEXTS)
-        parts["password"] = draw(st.just("") | TEXTS)
+        parts["password"] = Password(draw(st.just("") | TEXTS))
     if scheme.name in schemes.DRIVERS:
         # As the drivers do, the parser decodes the hosts and the path, and reads the parameters.
         assume("%" not in f"{parts['host']}{parts.get('more')}")
@@ -154,11 +157,14 @@ def fits_under_not(target: Target) -> bool:
     """Return False if the parser adds a flag to a target under `not`, or rejects its options."""
     if not all(option.negatable for option in target.given_options):
         return False
-    objects = [name for name, _ in target.given if name in target.scheme.objects]
-    return not target.scheme.not_implies and len(objects) < 2 and target.number("successes") == 1
+    names = {option.name for option in target.scheme.objects}
+    objects = [name for name, _ in target.given if name in names]
+    return not target.scheme.not_implies and len(objects) < 2 and target[SUCCESSES] == 1
 
 
-def groups(members: st.SearchStrategy[Node], table: tuple[Option, ...]) -> st.SearchStrategy[Node]:
+def groups(
+    members: st.SearchStrategy[Node], table: tuple[AnyOption, ...]
+) -> st.SearchStrategy[Node]:
     """Generate groups with options from a table."""
     options = given_options(table)
     several = st.lists(members, min_size=1, max_size=4).map(tuple)

@@ -5,14 +5,22 @@ A valid value can be read and written, and a message about a wrong one contains 
 
 from __future__ import annotations
 
+import re
+from pathlib import Path
+from typing import Any
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import UsageError
+from service_precheck.core.secrets import Password
 from service_precheck.core.text import seconds
+from service_precheck.protocols.dns import EXPECT
 from service_precheck.targets import schemes, values
-from service_precheck.targets.target import COMMON, Scheme, Target, quoted
+from service_precheck.targets.options.dns import ABSOLUTE, TYPE
+from service_precheck.targets.options.readiness import MIN
+from service_precheck.targets.target import COMMON, TIMEOUT, Scheme, Target, quoted
 from service_precheck.targets.values import ValueKind, choice, read_duration, write_duration
 
 
@@ -124,7 +132,7 @@ def test_sizes(text: str, size: int) -> None:
         (choice("a", "b"), "c", "use a or b"),
     ],
 )
-def test_values_that_are_refused(kind: ValueKind, text: str, said: str) -> None:
+def test_values_that_are_refused(kind: ValueKind[Any], text: str, said: str) -> None:
     """A value that does not suit its option raises an error that says why."""
     with pytest.raises(UsageError, match=said):
         kind.read(text)
@@ -134,7 +142,7 @@ def test_values_that_are_refused(kind: ValueKind, text: str, said: str) -> None:
 @given(st.sampled_from(["SIZE", "NUMBER", "COUNT", "PORT", "FLAG", "DURATION", "TEXT"]), st.text())
 def test_no_value_crashes(name: str, text: str) -> None:
     """Any text is a value that can be written and read again, or raises UsageError."""
-    kind: ValueKind = getattr(values, name)
+    kind: ValueKind[Any] = getattr(values, name)
     try:
         value = kind.read(text)
     except UsageError:
@@ -160,7 +168,7 @@ def test_each_table_of_options_is_complete(name: str) -> None:
         defaults: tuple[object, ...] = ()
         if isinstance(option.default, tuple):
             defaults = option.default
-        elif option.default is not None:
+        elif option.default not in (None, ""):
             defaults = (option.default,)
         for default in defaults:
             assert option.kind.read(option.kind.write(default)) == default
@@ -187,12 +195,12 @@ def test_options_of_a_target() -> None:
     target = Target(
         load("dns"), host="db", given=(("expect", "10.0.0.1"), ("min", 2), ("expect", "10.0.0.2"))
     )
-    assert target.texts("expect") == ("10.0.0.1", "10.0.0.2")
-    assert target.number("min") == 2
-    assert target.number("timeout") is None
-    assert target.text("type") == ""
-    assert target.flag("absolute") is False
-    assert Target(load("dns"), host="db").values("expect") == ()
+    assert target[EXPECT] == ("10.0.0.1", "10.0.0.2")
+    assert target[MIN] == 2
+    assert target[TIMEOUT] is None
+    assert target[TYPE] == ""
+    assert target[ABSOLUTE] is False
+    assert Target(load("dns"), host="db")[EXPECT] == ()
 
 
 @given(st.text(st.characters(exclude_categories=["Cs"]), max_size=40))
@@ -204,6 +212,40 @@ def test_a_quoted_value_can_be_part_of_a_target(text: str) -> None:
     assert "#" not in spelled
     assert "$(" not in spelled
     assert spelled == spelled.strip()
+
+
+def test_changing_the_options_of_a_target() -> None:
+    """A new value replaces all earlier ones. A flag that is off was written, but is not set."""
+    target = Target(load("dns"), host="db").with_option(EXPECT, ("a",)).with_option(ABSOLUTE, False)
+    assert (target.has(ABSOLUTE), target.is_set(ABSOLUTE)) == (True, False)
+    changed = target.with_option(EXPECT, ("b", "c")).without(ABSOLUTE)
+    assert str(changed) == "dns://db#expect=b#expect=c"
+
+
+def test_a_password_does_not_show() -> None:
+    """No text of a password or of its target contains the value."""
+    target = Target(load("redis"), host="cache", port=6379, password=Password("hunter2"))
+    for value in (target.password, target):
+        assert "hunter2" not in str(value) + repr(value) + f"{value}"
+
+
+@pytest.mark.slow
+def test_mypy_knows_the_types_of_options(tmp_path: Path) -> None:
+    """mypy reports each line that misuses an option, and no other line."""
+    api = pytest.importorskip("mypy.api")
+    lines = (
+        "from service_precheck.plugin import NUMBER, TEXT, Option, Target",
+        "SIZE, TAG = Option('size', NUMBER, ''), Option('tag', TEXT, '', many=True)",
+        "target: Target",
+        "tags: tuple[str, ...] = target.with_option(SIZE, 1)[TAG]",
+        "size: int = target[SIZE]  # wrong",
+        "target['size']  # wrong",
+        "target.with_option(TAG, 'a')  # wrong",
+        "Option('size', NUMBER, '', 'a')  # wrong",
+    )
+    report, _, _ = api.run(["--cache-dir", str(tmp_path), "-c", "\n".join(lines)])
+    reported = {lines[int(line) - 1] for line in re.findall(r"<string>:(\d+): error", report)}
+    assert reported == {line for line in lines if line.endswith("# wrong")}
 
 
 def test_a_target_is_immutable() -> None:

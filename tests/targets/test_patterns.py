@@ -7,6 +7,7 @@ from urllib.parse import quote
 import pytest
 
 from service_precheck.core.errors import UsageError
+from service_precheck.protocols.postgresql.options import QUERY
 from service_precheck.targets.groups import as_member, leaves
 from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import quoted
@@ -16,7 +17,7 @@ START = "select 1 from v where n "
 
 def query_of(text: str) -> str:
     root = parse_all([(text, "")], {"DAY": "20240101", "TITLE": "a b$"})
-    return next(leaves(root)).text("query")
+    return next(leaves(root))[QUERY]
 
 
 @pytest.mark.parametrize("form", ["postgresql://a@db#query={}", "not(mysql://a@db#query={})"])

@@ -14,7 +14,7 @@ from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.options import security
 from service_precheck.targets.parsing.grammar import parse
-from service_precheck.targets.target import Form, Option, Scheme, Target
+from service_precheck.targets.target import AnyOption, Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 from tests.helpers.errors import reports
 from tests.helpers.facts import facts_of, path_of
@@ -31,9 +31,9 @@ def check(target: Target) -> tuple[InvalidInput, ...]:
 
 def scheme(
     name: str,
-    tls: Option,
-    rows: tuple[Option, ...] = security.TLS_OPTIONS,
-    login: tuple[Option, ...] = security.CREDENTIAL_OPTIONS,
+    tls: AnyOption,
+    rows: tuple[AnyOption, ...] = security.TLS_OPTIONS,
+    login: tuple[AnyOption, ...] = security.CREDENTIAL_OPTIONS,
 ) -> Scheme:
     return Scheme(
         *(name, Form.URL, probe),
@@ -275,7 +275,7 @@ def test_connecting_to_another_host() -> None:
 
 
 @pytest.mark.parametrize("tls", [security.STARTTLS, security.TLS], ids=["starttls", "flag"])
-def test_the_tls_variant_of_a_scheme_that_has_tls_options(tls: Option) -> None:
+def test_the_tls_variant_of_a_scheme_that_has_tls_options(tls: AnyOption) -> None:
     """The variant always uses TLS, so it has no `#tls`. It has each other option once."""
     secure = scheme("mail", tls).over_tls("mails", "mails://a", security.TLS_OPTIONS)
     expected = (*security.CREDENTIAL_OPTIONS, security.ON_AUTH_REFUSED, *security.TLS_OPTIONS)
@@ -283,7 +283,7 @@ def test_the_tls_variant_of_a_scheme_that_has_tls_options(tls: Option) -> None:
     assert secure.proves.startswith("the server has a trusted TLS certificate; ")
 
 
-def forgetful(*options: Option) -> Scheme:
+def forgetful(*options: AnyOption) -> Scheme:
     """Return a scheme that has these options, but no `check`."""
     return Scheme(
         *("own", Form.URL, probe),

@@ -69,7 +69,7 @@ def test_an_at_sign_that_the_driver_reads_as_the_gate_does(url: str) -> None:
 def test_an_at_sign_that_only_some_drivers_accept(url: str) -> None:
     """The URL does not name its driver, so the gate only adds a note."""
     (target,) = leaves(parse(url))
-    assert target.password == "a@b"
+    assert target.password.reveal() == "a@b"
     assert "write %40" in target.notes[0]
 
 
@@ -80,7 +80,7 @@ def test_a_login_for_each_host(scheme: str) -> None:
         parse(f"{scheme}://app:Zq1@a:1,app:Zq2@b:2")
     assert "Zq" not in str(caught.value)
     (target,) = leaves(parse(f"{scheme}://app:Zq1%40a:1,app:Zq2@b:2"))
-    assert target.password == "Zq1@a:1,app:Zq2"
+    assert target.password.reveal() == "Zq1@a:1,app:Zq2"
 
 
 @pytest.mark.parametrize(
@@ -101,5 +101,5 @@ def test_a_plus_sign(url: str, has_note: bool) -> None:
     PyMongo reads it as a space.
     """
     (target,) = leaves(parse(url))
-    assert target.password == "a+b"
+    assert target.password.reveal() == "a+b"
     assert ["%2B" in note for note in target.notes] == [True] * has_note

@@ -8,9 +8,10 @@ from hypothesis import strategies as st
 
 from service_precheck.core.errors import UsageError
 from service_precheck.core.secrets import Secrets, printable
+from service_precheck.protocols.exec import ARG
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.parsing.grammar import lines, parse_all
-from service_precheck.targets.target import Target
+from service_precheck.targets.target import NAME, OPTIONAL, Target
 
 ODD = "a#b@c,d%e)f:g/h?i&j$(HOST) env(HOST) ${PORT}"
 VALUES = {
@@ -56,7 +57,7 @@ def test_literal_text_that_looks_like_a_variable() -> None:
     """`env%28` escapes it, also in the target's own text. A call with quotes needs no escape."""
     target = read("exec:///bin/echo#arg=env%28HOST) getenv('HOST') $env(HOST)")
     assert isinstance(target, Target)
-    assert target.texts("arg") == ("env(HOST) getenv('HOST') $db",)
+    assert target[ARG] == ("env(HOST) getenv('HOST') $db",)
     assert read(str(target)) == target
 
 
@@ -65,7 +66,7 @@ def test_functions_are_not_variables(call: str) -> None:
     """A script keeps its calls. Other words may still contain a variable."""
     target = read(f"exec:///bin/echo#arg={call}#arg=targetenv(PORT)")
     assert isinstance(target, Target)
-    assert target.texts("arg") == (call, "target5432")
+    assert target[ARG] == (call, "target5432")
 
 
 @pytest.mark.parametrize("text", ["mysql://u@a#query=SELECT my_env(id)", "mysql://u:aenv(b)@a"])
@@ -88,7 +89,7 @@ def test_a_value_stays_in_its_place() -> None:
         "any(mysql://env(ODD):env(ODD)@env(HOST)/shop#name=env(ODD), b)",
     ):
         target = next(leaves(read(text)))
-        assert (target.user, target.password, target.text("name")) == (ODD, ODD, ODD)
+        assert (target.user, target.password.reveal(), target[NAME]) == (ODD, ODD, ODD)
         assert (target.host, target.path) == ("db", "/shop")
     assert read("file:///x/env(ODD)").path == f"/x/{ODD}"  # type: ignore[union-attr]
     page = read("http://h/?token=env(ODD)")
@@ -115,9 +116,9 @@ def test_passwords_in_the_urls_of_drivers(text: str) -> None:
     """
     secret = "p%2Fw/x?y@z:1+2#3"
     (target,) = leaves(parse_all([(text, "")], {"SECRET": secret}))
-    assert (target.host, target.user, target.password) == ("db", "app", secret)
+    assert (target.host, target.user, target.password.reveal()) == ("db", "app", secret)
     (target,) = leaves(parse_all([("mysql:host=db;user=a;password=env(P)", "")], {"P": "a&b=c"}))
-    assert target.password == "a&b=c"
+    assert target.password.reveal() == "a&b=c"
 
 
 SYNTAX = (*" '\"\\;%=&?@#$(),:/+éa", "%23", "%2C", "%$%41", "//", "password=", "@tcp(", "$A", "::1")
@@ -143,7 +144,7 @@ def test_a_value_in_a_connection_string_is_only_text(text: str, secret: str) -> 
     """No character of a password ends it, or changes another setting."""
     secret = secret if secret == secret.strip() else f"a{secret}a"
     target = next(leaves(parse_all([(text, "")], {**VALUES, "SECRET": secret, "LOGIN": "a@b"})))
-    assert (target.host, target.user, target.password) == ("db", "a@b", secret)
+    assert (target.host, target.user, target.password.reveal()) == ("db", "a@b", secret)
     assert target.path.removeprefix("/") == "shop"
 
 
@@ -154,7 +155,7 @@ def test_a_variable_in_place_of_a_setting() -> None:
     """
     variables = {"MORE": "user=app password=hunter22"}
     (target,) = leaves(parse_all([("host=db env(MORE)", "")], variables))
-    assert (target.user, target.password) == ("app", "hunter22")
+    assert (target.user, target.password.reveal()) == ("app", "hunter22")
     with pytest.raises(UsageError, match="MORE looks like a secret"):
         parse_all([("host=db user=app dbname=env(MORE)", "")], variables)
 
@@ -186,7 +187,7 @@ def test_a_host_in_a_parameter_has_no_options(text: str) -> None:
             root = parse_all([(text, "")], variables)
         except UsageError:
             continue
-        assert not any(target.flag("optional") for target in leaves(root))
+        assert not any(target[OPTIONAL] for target in leaves(root))
 
 
 def test_commands_keep_the_syntax_of_their_shell() -> None:
@@ -196,7 +197,7 @@ def test_commands_keep_the_syntax_of_their_shell() -> None:
     """
     target = read("exec:///bin/sh#arg=-c#arg=echo $(hostname) $(HOST) $(ls -A /x) $$(HOST)")
     assert isinstance(target, Target)
-    assert target.texts("arg") == ("-c", "echo $(hostname) db $(ls -A /x) $$(HOST)")
+    assert target[ARG] == ("-c", "echo $(hostname) db $(ls -A /x) $$(HOST)")
 
 
 def test_an_empty_variable_as_a_whole_argument() -> None:
@@ -211,7 +212,7 @@ def test_an_unset_variable_in_an_argument_is_an_error() -> None:
         read("exec:///usr/bin/test#arg=!#arg=-e#arg=$(LOCK_1)")
     target = read("exec:///usr/bin/awk#arg=%24(NF) $$(NF) $(Get-Date)")
     assert isinstance(target, Target)
-    assert target.texts("arg") == ("$(NF) $$(NF) $(Get-Date)",)
+    assert target[ARG] == ("$(NF) $$(NF) $(Get-Date)",)
 
 
 @pytest.mark.parametrize(

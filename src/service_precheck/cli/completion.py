@@ -19,7 +19,7 @@ from service_precheck.arguments import FROM, GATE, SUBCOMMANDS
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import invalid
 from service_precheck.targets import schemes
-from service_precheck.targets.target import COMMON, Form, Option
+from service_precheck.targets.target import COMMON, AnyOption, Form
 from service_precheck.targets.values import FLAG, PATH
 
 from .syntax import Syntax
@@ -124,7 +124,7 @@ def _last_part(target: str) -> tuple[str, list[str]]:
     return key, [name if option.kind is FLAG else f"{name}=" for name, option in options.items()]
 
 
-def _values(option: Option, prefix: str) -> list[str]:
+def _values(option: AnyOption, prefix: str) -> list[str]:
     """Return the choices for the value of an option."""
     shape = option.kind.shape
     if shape == PATH.shape:

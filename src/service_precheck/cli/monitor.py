@@ -42,7 +42,7 @@ OPTIONS = (
     FROM,
     Option(
         "port",
-        ValueKind("[ADDRESS:]PORT", _address_and_port),
+        ValueKind[object]("[ADDRESS:]PORT", _address_and_port),
         "the port of the HTTP endpoints; with an IP address, listen only on this address",
         8081,
     ),

@@ -40,7 +40,7 @@ def _secret(text: str) -> str:
 OPTIONS = (
     Option(
         "image",
-        ValueKind("IMAGE", _image),
+        ValueKind[str | None]("IMAGE", _image),
         "the image of the gate",
         DEFAULT_IMAGE if IS_PUBLISHED else None,
     ),

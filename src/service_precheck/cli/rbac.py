@@ -20,7 +20,7 @@ from service_precheck.kubernetes.locate import locate
 from service_precheck.kubernetes.rights import WatchRule, rule
 from service_precheck.kubernetes.roles import manifests
 from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.protocols.kube.options import Spec
+from service_precheck.protocols.kube.options import CONTEXT, KUBECONFIG, Spec
 from service_precheck.system import clock, extras
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option, Target
@@ -93,7 +93,7 @@ def _discover(target: Target, word: str) -> kinds.Kind:
     attempt = Attempt(clock.monotonic() + DISCOVERY_TIMEOUT_SECONDS, Shared())
     try:
         with (
-            locate(attempt, target.text("kubeconfig"), target.text("context")) as access,
+            locate(attempt, target[KUBECONFIG], target[CONTEXT]) as access,
             Client(access, attempt) as client,
         ):
             return kind_of(word, client)

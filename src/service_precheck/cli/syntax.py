@@ -8,7 +8,7 @@ from service_precheck.core.errors import InvalidInput, Masked, UsageError
 from service_precheck.core.text import escaped
 from service_precheck.engine.plan import expanded
 from service_precheck.targets.groups import Group, leaves
-from service_precheck.targets.target import Option
+from service_precheck.targets.target import AnyOption
 
 from .printing import print_error
 from .sources import Request, read_request
@@ -24,7 +24,7 @@ class Syntax(NamedTuple):
     program: str
     usage: str
     description: str
-    options: tuple[Option, ...] = ()
+    options: tuple[AnyOption, ...] = ()
 
     def parser(self) -> Parser:
         """Return the parser for the help and for completion."""

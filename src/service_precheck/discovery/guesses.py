@@ -9,8 +9,9 @@ from service_precheck.catalogue.lookup import service_named
 from service_precheck.core.text import escaped
 from service_precheck.net.addresses import host_port, is_address, one_spelling
 from service_precheck.targets.groups import Group, GroupKind, Node, is_auto, leaves
+from service_precheck.targets.options.auto import IGNORE
 from service_precheck.targets.parsing.target_reader import read_target
-from service_precheck.targets.target import Given, Target, quoted
+from service_precheck.targets.target import OPTIONAL, TIMEOUT, Given, Target, quoted
 
 from .servers import Settings, is_service_link
 from .values import MAX_ALTERNATIVES, Address, Skip
@@ -69,7 +70,7 @@ def discover(
     own = {name: value for name, value in values.items() if not is_service_link(name, value)}
     settings = Settings({name: own[name] for name in own if _is_setting(name)})
     explicit = _places_of(written)
-    ignored = auto.texts("ignore")
+    ignored = auto[IGNORE]
     guesses: list[_Guess] = []
     skipped = {}
     for name in sorted(settings.values):
@@ -169,9 +170,9 @@ def _vagueness(guess: _Guess) -> tuple[int, bool]:
 
 def _options(guess: _Guess, auto: Target, has_timeout: bool) -> Given:
     """Return the options that say how long the gate waits for a guess."""
-    if auto.flag("optional"):
+    if auto[OPTIONAL]:
         return (("optional", True),)
-    timeout = auto.number("timeout")
+    timeout = auto[TIMEOUT]
     if timeout is None:
         if has_timeout:
             return ()

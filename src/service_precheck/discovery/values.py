@@ -15,7 +15,8 @@ from service_precheck.core.errors import UsageError
 from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
 from service_precheck.targets.drivers import driver_urls
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.options.security import wants_tls
+from service_precheck.targets.options.readiness import IS_SENTINEL, SENTINEL, SRV
+from service_precheck.targets.options.security import UNIX_SOCKET, wants_tls
 from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import password_start
 
@@ -154,18 +155,16 @@ def _parse(value: str) -> list[Address]:
     """Read a value as `env(NAME)` does, which accepts no options in it. Raises UsageError."""
     found = []
     for target in leaves(parse_all([("env(VALUE)", "")], {"VALUE": value}, probed=False)):
-        if target.is_set("unix-socket"):
+        if target.is_set(UNIX_SOCKET):
             raise Skip(_SOCKET)
         if not target.hosts:
             raise Skip(UNREADABLE)
-        is_sentinel = target.is_set("sentinel") or target.is_set("is-sentinel")
+        is_sentinel = target.is_set(SENTINEL) or target.is_set(IS_SENTINEL)
         service = service_named("sentinel" if is_sentinel else target.scheme.name.split("+")[0])
         uses_tls = not target.scheme.has_driver and wants_tls(target)
         for host, port in target.hosts:
             found.append(
-                Address(
-                    _checked(host), port, service, uses_tls=uses_tls, is_srv=target.is_set("srv")
-                )
+                Address(_checked(host), port, service, uses_tls=uses_tls, is_srv=target.is_set(SRV))
             )
     return found
 

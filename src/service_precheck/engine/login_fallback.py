@@ -7,12 +7,14 @@ a security demand of the target.
 """
 
 from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
+from service_precheck.targets.options.security import MECHANISM, PASSWORD_ENV, PASSWORD_FILE, USER
 from service_precheck.targets.target import Target
 
 # The options that make a probe log in. A client certificate belongs to TLS, so it stays.
-_LOGIN_OPTIONS = ("user", "password-file", "password-env", "mechanism")
+_LOGIN_OPTIONS = (USER, PASSWORD_FILE, PASSWORD_ENV, MECHANISM)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -29,8 +31,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 
 def _probe_without_login(target: Target, attempt: Attempt, obstacle: Verdict) -> Verdict:
-    options = tuple((name, value) for name, value in target.given if name not in _LOGIN_OPTIONS)
-    anonymous = target.replace(user="", password="", given=options)
+    anonymous = target.without(*_LOGIN_OPTIONS).replace(user="", password=NO_PASSWORD)
     verdict = target.scheme.probe(anonymous, attempt)
     seen = f"passes the check without credentials; the login was not checked: {obstacle.seen}"
     return verdict.replace(seen=seen, login_unchecked=True) if verdict.ready else verdict

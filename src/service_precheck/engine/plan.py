@@ -7,7 +7,14 @@ from enum import Enum, auto
 from typing import Final
 
 from service_precheck.targets.groups import Group
-from service_precheck.targets.target import Target
+from service_precheck.targets.options.readiness import SETTLE
+from service_precheck.targets.options.security import (
+    CERT,
+    HEADER_FILE,
+    METADATA_FILE,
+    cert_key_option,
+)
+from service_precheck.targets.target import ATTEMPT_TIMEOUT, INTERVAL, SUCCESSES, TIMEOUT, Target
 
 
 def expanded(
@@ -52,8 +59,7 @@ class NodePlan:
         self.optional: Final = optional
         # True for a guess of `auto`, and if `#on-timeout=start` applies here or to an outer group.
         self.skippable: Final = skippable
-        timeout = node.option("timeout")
-        self.timeout: Final = timeout if isinstance(timeout, int | float) else None
+        self.timeout: Final = node[TIMEOUT]
 
     @property
     def must_be_ready(self) -> bool:
@@ -76,11 +82,9 @@ class LeafPlan(NodePlan):
         super().__init__(target, goal, optional=optional, skippable=skippable)
         self.target: Final = target
         self.host: Final = target.where()
-        self.needed_successes: Final = 1 if once else int(target.number("successes") or 1)
-        self.interval: Final = target.number("interval")
-        self.attempt_timeout: Final = (
-            target.number("attempt-timeout") or target.scheme.attempt_timeout
-        )
+        self.needed_successes: Final = 1 if once else target[SUCCESSES]
+        self.interval: Final = target[INTERVAL]
+        self.attempt_timeout: Final = target[ATTEMPT_TIMEOUT] or target.scheme.attempt_timeout
         # The timeout does not include the time in `settle`.
         self.longest_attempt: Final = self.attempt_timeout + _settle_seconds(target)
         # Under `not`, a target that refuses the login may still go.
@@ -91,21 +95,19 @@ class LeafPlan(NodePlan):
 
 def _credential_files(target: Target) -> tuple[str, ...]:
     paths = []
-    # In schemes with the option `cert-key`, that option names the certificate's key, and `key`
-    # means something else.
-    key = "key" if target.scheme.option("cert-key") is None else "cert-key"
+    key = cert_key_option(target)
     for name, value in target.given:
         if not isinstance(value, str):
             continue
-        if name in ("header-file", "metadata-file"):
+        if name in (HEADER_FILE.name, METADATA_FILE.name):
             _header, _, path = value.partition("=")
             paths.append(path)
-        elif name.endswith("-file") or name in ("cert", key):
+        elif name.endswith("-file") or name in (CERT.name, key.name):
             paths.append(value)
     return tuple(paths)
 
 
 def _settle_seconds(target: Target) -> float:
-    if target.scheme.option("settle") is None:
+    if not target.scheme.has(SETTLE):
         return 0.0
-    return target.number("settle") or 0.0
+    return target[SETTLE] or 0.0

@@ -18,7 +18,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.port_poll import PortPolls
 from service_precheck.system import clock
 from service_precheck.targets.groups import Group, GroupKind, may_start_without
-from service_precheck.targets.target import Target
+from service_precheck.targets.target import OPTIONAL, Target
 
 from .plan import LeafPlan, NodePlan, Value
 from .session import AttemptSummary
@@ -287,8 +287,7 @@ class Tree:
         self._allows_skipping = allows_skipping
         self.leaves: list[Leaf] = []
         self.members = tuple(
-            self._grow(member, Value.READY, optional=member.option("optional") is True)
-            for member in root.members
+            self._grow(member, Value.READY, optional=member[OPTIONAL]) for member in root.members
         )
         # Nothing waits for optional members, so they are not below the root.
         required = tuple(member for member in self.members if not member.plan.optional)

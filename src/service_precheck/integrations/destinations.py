@@ -9,6 +9,8 @@ from dataclasses import dataclass
 from service_precheck.core.text import percent_decoded
 from service_precheck.net.addresses import host_port, one_spelling
 from service_precheck.targets.groups import GroupKind, Node
+from service_precheck.targets.options.readiness import SENTINEL
+from service_precheck.targets.options.security import UNIX_SOCKET
 from service_precheck.targets.target import Target
 
 
@@ -79,11 +81,12 @@ def _routes(name: str, node: Node, *, suffices: bool) -> Iterator[Route]:
 
 
 def _destinations(target: Target) -> Iterator[Destination]:
-    scheme, options = target.scheme, dict(target.given)
-    if "sentinel" in options:
+    scheme = target.scheme
+    if target.has(SENTINEL):
         # The dependency is the primary, whose address only the sentinel knows.
         return
-    socket = target.path if scheme.name == "unix" else str(options.get("unix-socket", ""))
+    named = target[UNIX_SOCKET] if target.has(UNIX_SOCKET) else ""
+    socket = target.path if scheme.name == "unix" else named
     for host, port in target.hosts or [(target.host, target.port)]:
         if not (address := address_of(socket or host, port, scheme.name)):
             continue

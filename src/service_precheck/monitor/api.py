@@ -7,7 +7,7 @@ import os
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar, overload
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from service_precheck.core.errors import Masked, UsageError, closest, invalid
 from service_precheck.engine.plan import expanded
@@ -20,7 +20,15 @@ from service_precheck.system.environment import CAN_RUN_MONITOR
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
-from service_precheck.targets.target import DESCRIPTION, ON_LOST, RUNBOOK, URGENCY, Option, Target
+from service_precheck.targets.target import (
+    DESCRIPTION,
+    ON_LOST,
+    OPTIONAL,
+    RUNBOOK,
+    URGENCY,
+    Option,
+    Target,
+)
 from service_precheck.targets.values import PORT, ValueKind
 
 from .calls import REQUESTS, CallLimits, require_number
@@ -243,7 +251,7 @@ class Monitor:
         return self._add_check(function, name, optional, options)
 
     def _add_check(
-        self, function: Function, name: str, optional: bool, options: dict[Option, str]
+        self, function: Function, name: str, optional: bool, options: dict[Option[str], str]
     ) -> Function:
         if not callable(function):
             raise _error("check", "the argument is not a function", "write check(name=...)")
@@ -260,7 +268,7 @@ class Monitor:
             message = "optional=True and on_lost='leave' contradict each other"
             raise _error(given, message, "remove one of them")
         values = ((option.name, text) for option, text in options.items())
-        self._checks.add(function, name, (("optional", optional), *values))
+        self._checks.add(function, name, ((OPTIONAL.name, optional), *values))
         self._settings.checks = self._checks.root()
         return function
 
@@ -473,7 +481,7 @@ def _require_listener(function: object) -> None:
         )
 
 
-def _require(kind: ValueKind, given: str, value: object) -> None:
+def _require(kind: ValueKind[Any], given: str, value: object) -> None:
     """Raise UsageError if this kind does not allow the value."""
     try:
         kind.read(str(value))

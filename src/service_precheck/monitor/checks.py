@@ -23,7 +23,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock, threads
 from service_precheck.targets.groups import Group, GroupKind
-from service_precheck.targets.target import Form, Scheme, Target
+from service_precheck.targets.target import NAME, Form, Scheme, Target
 
 CHECK_TIMEOUT_SECONDS = 5.0
 LOOP_ADVICE = (
@@ -57,7 +57,7 @@ class Checks:
     ) -> None:
         """Add a function. `given` contains the options of its target."""
         self._functions[name] = function
-        self._targets.append(Target(self._scheme, path=name, given=(("name", name), *given)))
+        self._targets.append(Target(self._scheme, path=name, given=((NAME.name, name), *given)))
 
     def root(self) -> Group:
         """Return a group of all checks."""

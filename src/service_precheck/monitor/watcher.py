@@ -24,7 +24,7 @@ from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock
 from service_precheck.targets.groups import Group
-from service_precheck.targets.target import Target
+from service_precheck.targets.target import DESCRIPTION, ON_LOST, RUNBOOK, URGENCY, Target
 
 from . import degradation
 from .calls import REQUESTS, CallLimits, Tallies, Tally
@@ -344,10 +344,10 @@ def _new_dependency(state: State, member: Target | Group) -> Dependency:
     default_urgency = Urgency.WEAK if state.optional else Urgency.REQUIRED
     return Dependency(
         state,
-        leaves=member.option("on-lost") == "leave",
-        urgency=Urgency(str(member.option("urgency") or default_urgency)),
-        description=str(member.option("description") or ""),
-        runbook=str(member.option("runbook") or ""),
+        leaves=member[ON_LOST] == "leave",
+        urgency=Urgency(member[URGENCY] or default_urgency),
+        description=member[DESCRIPTION],
+        runbook=member[RUNBOOK],
     )
 
 

@@ -13,7 +13,9 @@ from service_precheck.system import threads
 from service_precheck.system.environment import detect_runtime
 from service_precheck.system.files import read_bytes
 from service_precheck.targets.groups import Group, is_auto, leaves, map_leaves
+from service_precheck.targets.options.auto import FILE
 from service_precheck.targets.parsing.auto import merged
+from service_precheck.targets.target import OPTIONAL
 
 from .lenient import with_lenient_probe
 
@@ -36,10 +38,10 @@ def discover_here(
     """Return what `auto` finds. A file that it cannot read is among the skipped settings."""
     auto = merged(root.members)
     if optional:
-        auto = auto.replace(given=(*auto.given, ("optional", True)))
+        auto = auto.with_option(OPTIONAL, True)
     settings: dict[str, str] = {}
     unreadable = {}
-    for path in auto.texts("file"):
+    for path in auto[FILE]:
         try:
             settings |= _settings_in(path)
         except Skip as reason:
@@ -67,7 +69,7 @@ def expand(
     if not found.targets:
         notes.append("found no further server to check" if members else NOTHING_FOUND)
     members += [map_leaves(node, with_lenient_probe) for node in found.targets]
-    return root._replace(need=len(members), members=tuple(members), notes=tuple(notes))
+    return root.replace(need=len(members), members=tuple(members), notes=tuple(notes))
 
 
 def _settings_in(path: str) -> dict[str, str]:

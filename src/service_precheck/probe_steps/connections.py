@@ -12,28 +12,40 @@ from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 from service_precheck.targets.options import proxies
-from service_precheck.targets.options.security import cert_key_option, wants_tls
+from service_precheck.targets.options.security import (
+    ALPN,
+    CA,
+    CERT,
+    INSECURE,
+    MIN_DAYS,
+    MIN_TLS,
+    SERVER_NAME,
+    UNIX_SOCKET,
+    VERIFY_CA,
+    cert_key_option,
+    wants_tls,
+)
 from service_precheck.targets.target import Target
 
 
 def tls_settings(target: Target, alpn: str = "") -> Settings:
     """Return the TLS settings of a target. `alpn` is the protocol to offer without `#alpn=`."""
-    named, days = target.texts("alpn"), target.number("min-days")
+    named = target[ALPN]
     offered = named
     if alpn and not named:
         offered = (alpn,)
     return Settings(
-        ca=target.text("ca"),
-        server_name=target.text("server-name"),
-        min_days=None if days is None else int(days),
+        ca=target[CA],
+        server_name=target[SERVER_NAME],
+        min_days=target[MIN_DAYS],
         alpn=offered,
-        cert=target.text("cert"),
-        key=target.text(cert_key_option(target)),
-        insecure=target.flag("insecure"),
-        verify_ca=target.is_set("verify-ca"),
+        cert=target[CERT],
+        key=target[cert_key_option(target)],
+        insecure=target[INSECURE],
+        verify_ca=target.is_set(VERIFY_CA),
         alpn_optional=not named,
         common_name=target.scheme.common_name,
-        key_option=cert_key_option(target),
+        key_option=cert_key_option(target).name,
     )
 
 
@@ -64,7 +76,7 @@ def connect(
     domain is a full name, too. Any other host may be a Service's short name, which somebody else
     could own on the Internet.
     """
-    has_socket = target.scheme.option("unix-socket") and target.text("unix-socket")
+    has_socket = target.scheme.has(UNIX_SOCKET) and target[UNIX_SOCKET]
     uses_socket = has_socket and not host
     if not host:
         host = target.host
@@ -73,11 +85,11 @@ def connect(
     port = port or target.port or 0
     tls = wants_tls(target) if tls is None else tls
     if uses_socket:
-        connection = connect_socket(target, target.text("unix-socket"), attempt)
+        connection = connect_socket(target, target[UNIX_SOCKET], attempt)
     elif proxies.PROXY in target.scheme.options:
         plain = "h2c" if alpn == "h2" else "http"
         scheme = "https" if tls else plain
-        proxy = target.text("proxy")
+        proxy = target[proxies.PROXY]
         connection = connect_by_proxy(proxy, host, port, attempt, scheme=scheme)
     else:
         assert port, "the target has no port"
@@ -124,7 +136,7 @@ def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> 
 
 def require_tls_version(target: Target, peer: str, version: str) -> None:
     """Raise NotReady (`unsupported`) if `#min-tls=` forbids a version such as "TLSv1.2"."""
-    if target.text("min-tls") == "1.3" and version == "TLSv1.2":
+    if target[MIN_TLS] == "1.3" and version == "TLSv1.2":
         seen = f"{peer} uses TLS 1.2, but the target requires TLS 1.3"
         raise blocked(Cause.UNSUPPORTED, seen, "enable TLS 1.3 on the server")
 
@@ -134,7 +146,7 @@ def try_tls_files(target: Target, attempt: Attempt, alpn: str = "") -> None:
 
     `alpn` is the argument for `connect`, which then need not read the files again.
     """
-    if any(name in ("ca", "cert") for name, _ in target.given):
+    if target.has(CA) or target.has(CERT):
         from service_precheck.net.tls import refuse_pipes  # noqa: PLC0415 loads ssl
 
         settings = tls_settings(target, alpn)

@@ -27,6 +27,8 @@ from service_precheck.net.unexpected import TLS_RECORDS
 from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.handshakes import aborted_handshake_hint
+from service_precheck.targets.options.readiness import SRV
+from service_precheck.targets.options.security import INSECURE
 from service_precheck.targets.target import Target
 
 # MySQL looks up the client's name before it sends its greeting.
@@ -83,7 +85,7 @@ def _look(target: Target, attempt: Attempt) -> Verdict:
         attempt.memory["is-mysql"] = True
         return ready(f"{attempt.accepted[0]} answers in the protocol of MySQL")
     has_reply = any(data and not data.startswith(TLS_RECORDS) for data in attempt.greetings)
-    if verdict.cause is Cause.CLOSED_EARLY and not has_reply and not target.is_set("srv"):
+    if verdict.cause is Cause.CLOSED_EARLY and not has_reply and not target.is_set(SRV):
         # A proxy without a server would close an idle connection after the same time.
         lifetime = clock.monotonic() - began
         verdict = _check_port(target, attempt, 1.5 * lifetime + SETTLE_SECONDS)
@@ -178,7 +180,7 @@ def _start_tls(target: Target, connection: Stream) -> None:
 
 def _uses_tls(target: Target) -> bool:
     """Return True if a guess uses TLS. It then never checks the certificate."""
-    return target.is_set("insecure")
+    return target.is_set(INSECURE)
 
 
 def _has_received(attempt: Attempt, start: bytes) -> bool:

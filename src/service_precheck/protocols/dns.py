@@ -8,16 +8,17 @@ usually answers it from its cache.
 from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import InvalidInput, NotReady, blocked, invalid
+from service_precheck.core.errors import InvalidInput, NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net.addresses import host_port, is_address, one_spelling, read_port
+from service_precheck.net.addresses import is_address, one_spelling
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.dns import message
-from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.replicas import confirmations
 from service_precheck.net.dns.resolver import Found
+from service_precheck.targets.options.dns import ABSOLUTE, SERVER, TYPE
+from service_precheck.targets.options.readiness import MIN
 from service_precheck.targets.target import Form, Option, Scheme, Target
-from service_precheck.targets.values import FLAG, NUMBER, TEXT, ValueKind, choice
+from service_precheck.targets.values import TEXT, choice
 
 _OWN_NAME_HINT = (
     "this is the pod's own name; DNS has it before the pod is ready only if the headless Service "
@@ -25,45 +26,26 @@ _OWN_NAME_HINT = (
 )
 
 
-def _read_server(text: str) -> Server:
-    address, port = text, "53"
-    if text.startswith("["):
-        address, bracket, after = text[1:].partition("]")
-        port = after.removeprefix(":") if after else port if bracket else ""
-    elif text.count(":") == 1:
-        address, _, port = text.partition(":")
-    number = read_port(port)
-    if number is None or not is_address(address):
-        raise invalid(
-            f"{text!r} is not a DNS server", "write ADDRESS or ADDRESS:PORT, like 10.0.0.10"
-        )
-    return address, number
-
-
-def _write_server(value: object) -> str:
-    assert isinstance(value, tuple)
-    address, port = value
-    return host_port(address, port)
-
-
+EXPECT = Option("expect", TEXT, "a value that the name must have, such as an address", many=True)
+WILDCARD = Option(
+    "wildcard", choice("ok"), "accept an answer from a wildcard in a search domain", ""
+)
 _OPTIONS = (
-    Option("type", choice(*message.TYPES), "the type of record (default: A, then AAAA)"),
-    Option("min", NUMBER, "the minimum number of different values that the name must have", 1),
-    Option("expect", TEXT, "a value that the name must have, such as an address", many=True),
-    Option("wildcard", choice("ok"), "accept an answer from a wildcard in a search domain"),
-    Option(
-        "server",
-        ValueKind("ADDRESS[:PORT]", _read_server, _write_server),
-        "use this DNS server instead of the system's, without the search list",
+    TYPE,
+    MIN.replace(
+        meaning="the minimum number of different values that the name must have", default=1
     ),
-    Option("absolute", FLAG, "do not use the search list", False),
+    EXPECT,
+    WILDCARD,
+    SERVER,
+    ABSOLUTE,
 )
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
     """Reject a value in `expect` that no record can have: `not(...)` would always be ready."""
-    record = target.text("type")
-    for text in target.texts("expect") if record != "TXT" else ():
+    record = target[TYPE]
+    for text in target[EXPECT] if record != "TXT" else ():
         subject, words = f"#expect={text} is not", text.split(" ")
         if "," in text:
             options = "".join(f"#expect={value.strip()}" for value in text.split(","))
@@ -107,7 +89,7 @@ def _is_own_name(target: Target, attempt: Attempt) -> bool:
 
 
 def _check_values(target: Target, attempt: Attempt) -> Verdict:
-    record = target.text("type")
+    record = target[TYPE]
     rtypes = (message.TYPES[record],) if record else (message.A, message.AAAA)
     found = _find(target, attempt, rtypes)
     values = sorted(set(found.values))
@@ -116,17 +98,17 @@ def _check_values(target: Target, attempt: Attempt) -> Verdict:
         if not values:
             seen = "has only the SRV target '.', which means that the service is not available"
             raise blocked(Cause.NO_ADDRESSES, f"{found.name} {seen}")
-    minimum = int(target.number("min") or 1)
+    minimum = target[MIN] or 1
     if len(values) < minimum:
         # A name that was found has a value, so the minimum is at least 2.
         kind = "addresses" if record in ("", "A", "AAAA") else f"{record} records"
         seen = f"{found.name} has {len(values)} of {minimum} {kind}: {_listed(values)}"
         raise blocked(Cause.TOO_FEW, seen)
-    missing = _missing(target.texts("expect"), values, record)
+    missing = _missing(target[EXPECT], values, record)
     if any(":" in text for text in missing) and not record and ":" not in values[0]:
         # The name has IPv4 addresses, so the first look-up did not include IPv6.
         values += _find(target, attempt, (message.AAAA,)).values
-        missing = _missing(target.texts("expect"), values, record)
+        missing = _missing(target[EXPECT], values, record)
     if missing:
         seen = f"{found.name} has {_listed(values)}, but not {', '.join(missing)}"
         raise blocked(Cause.MISSING_OBJECT, seen)
@@ -134,14 +116,14 @@ def _check_values(target: Target, attempt: Attempt) -> Verdict:
 
 
 def _find(target: Target, attempt: Attempt, rtypes: tuple[int, ...]) -> Found:
-    server = target.option("server")
+    server = target[SERVER]
     return attempt.resolver.find(
         target.host,
         rtypes,
         attempt.deadline,
         server=server if isinstance(server, tuple) else None,
-        absolute=target.flag("absolute"),
-        wildcard=bool(target.text("wildcard")),
+        absolute=target[ABSOLUTE],
+        wildcard=bool(target[WILDCARD]),
         since=attempt.since,
         # Other pods cannot see this pod's hosts file, so its own line there proves nothing.
         own_pod=False,
@@ -187,7 +169,7 @@ SCHEMES = (
         ),
         example="dns://zookeeper-headless.hdfs.svc#min=2",
         gone=(Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES, Cause.MISSING_OBJECT),
-        objects=("expect",),
+        objects=(EXPECT,),
         options=_OPTIONS,
         check=check,
         attempt_timeout=2.0,

@@ -52,7 +52,7 @@ def _is_like_connection_string(text: str) -> bool:
     return has_login or has_secret or password_start(text) > 0
 
 
-class _Argument(Option):
+class _Argument(Option[tuple[str, ...]]):
     """An option whose text does not show the secrets that `env(NAME)` has put into it."""
 
     def shown(self, value: object) -> str:
@@ -65,12 +65,13 @@ class _Argument(Option):
             return redacted(text)
 
 
-_OPTIONS = (_Argument("arg", TEXT, "one argument for the program", many=True),)
+ARG = _Argument("arg", TEXT, "one argument for the program", many=True)
+_OPTIONS = (ARG,)
 
 
 def check(target: Target) -> Iterable[InvalidInput]:
     """Return the error if a shell gets no command, or gets one that it cannot find."""
-    arguments = target.texts("arg")
+    arguments = target[ARG]
     script = arguments[0] if arguments else "COMMAND"
     is_file = bool(arguments) and (" " not in script or script[0] == "/")
     if target.path.rpartition("/")[2] not in _SHELLS or is_file:
@@ -84,7 +85,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the command exits with status 0 before the deadline."""
     path = native_path(target.path)
     variables = child_environment()
-    command = start_command(path, target.texts("arg"), variables, attempt.deadline)
+    command = start_command(path, target[ARG], variables, attempt.deadline)
     try:
         ended = command.wait(attempt.deadline, attempt.is_abandoned)
     finally:

@@ -27,7 +27,8 @@ from service_precheck.system.files import (
     open_nonblocking,
     require_writable,
 )
-from service_precheck.targets.options.json_option import JSON
+from service_precheck.targets.options.json_option import JSON_RULE
+from service_precheck.targets.options.readiness import ABSENT
 from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import DURATION, FLAG, SIZE, TEXT
 
@@ -35,7 +36,6 @@ from service_precheck.targets.values import DURATION, FLAG, SIZE, TEXT
 MAX_SEARCH_BYTES = 1 << 20
 # The most bytes of a file with JSON. Parsing it takes much more memory than that.
 MAX_JSON_BYTES = 65_536
-_ABOUT_CONTENT = ("min-size", "max-age", "contains", "json")
 _HOW_TO_PERMIT = {
     Runtime.POD: "set fsGroup in the pod's securityContext, or change the owner of the volume",
     Runtime.CONTAINER: "change the owner with chown, or run the container as the owner",
@@ -48,26 +48,34 @@ _HOW_TO_WRITE = {
 }
 
 
-_OPTIONS = (
-    Option("min-size", SIZE, "the minimum size of the file"),
-    Option("max-age", DURATION, "the longest time since the last change, by this machine's clock"),
-    Option("contains", TEXT, "text that the first 1 MiB of the file must contain", many=True),
-    Option(
-        "json",
-        JSON,
-        "a field of the file's JSON and its value, such as status:UP or count:>0; "
-        "without a value, the field only has to exist",
-        many=True,
-    ),
-    Option(
-        "writable",
-        FLAG,
-        "the gate's user must be able to write to the file, or to create files in the folder",
-        False,
-        negatable=False,
-    ),
-    Option("absent", FLAG, "ready when the path does not exist", False),
+MIN_SIZE = Option("min-size", SIZE, "the minimum size of the file")
+MAX_AGE = Option(
+    "max-age", DURATION, "the longest time since the last change, by this machine's clock"
 )
+CONTAINS = Option("contains", TEXT, "text that the first 1 MiB of the file must contain", many=True)
+JSON = Option(
+    "json",
+    JSON_RULE,
+    "a field of the file's JSON and its value, such as status:UP or count:>0; "
+    "without a value, the field only has to exist",
+    many=True,
+)
+WRITABLE = Option(
+    "writable",
+    FLAG,
+    "the gate's user must be able to write to the file, or to create files in the folder",
+    False,
+    negatable=False,
+)
+_OPTIONS = (
+    MIN_SIZE,
+    MAX_AGE,
+    CONTAINS,
+    JSON,
+    WRITABLE,
+    ABSENT.replace(meaning="ready when the path does not exist"),
+)
+_ABOUT_CONTENT = {option.name for option in (MIN_SIZE, MAX_AGE, CONTAINS, JSON)}
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
@@ -77,11 +85,11 @@ def check(target: Target) -> Iterator[InvalidInput]:
         host, _, port = target.path[9:].partition("/")
         advice = f"write {host}:{port or 'PORT'} to check a TCP port"
         yield InvalidInput("this path exists only inside Bash", advice)
-    elif target.flag("absent") and others:
+    elif target[ABSENT] and others:
         yield InvalidInput(f"#absent cannot be combined with #{others[0]}=", "remove one of them")
-    elif target.flag("writable") and target.flag("absent"):
+    elif target[WRITABLE] and target[ABSENT]:
         yield InvalidInput("#absent cannot be combined with #writable", "remove one of them")
-    elif target.flag("writable") and "max-age" in others:
+    elif target[WRITABLE] and target.has(MAX_AGE):
         problem = "#writable may change the time that #max-age= checks"
         yield InvalidInput(problem, "remove one of them")
 
@@ -94,13 +102,13 @@ def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it neve
     except OSError as error:
         if error.errno not in (errno.ENOENT, errno.ENOTDIR):
             raise _unusable(path, error) from error
-        if target.flag("absent"):
+        if target[ABSENT]:
             return ready(f"{path} does not exist")
         raise blocked(Cause.MISSING_OBJECT, f"{path} does not exist") from error
-    if target.flag("absent"):
+    if target[ABSENT]:
         raise blocked(Cause.NOT_READY, f"{path} still exists")
     facts = [f"{path} exists", *_check_content(target, found)]
-    if target.flag("writable"):
+    if target[WRITABLE]:
         facts.append(_check_writable(path, found))
     return ready(", ".join(facts))
 
@@ -109,8 +117,8 @@ def _check_content(target: Target, found: os.stat_result) -> list[str]:
     """Check and describe the size, the age and the content of a file. Raises NotReady."""
     path = native_path(target.path)
     facts = []
-    min_size, max_age = target.number("min-size"), target.number("max-age")
-    texts, rules = target.texts("contains"), target.texts("json")
+    min_size, max_age = target[MIN_SIZE], target[MAX_AGE]
+    texts, rules = target[CONTAINS], target[JSON]
     if (min_size is not None or texts or rules) and not stat.S_ISREG(found.st_mode):
         raise blocked(Cause.NOT_READY, f"{path} is not a regular file")
     if min_size is not None:

@@ -42,7 +42,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     connections.try_tls_files(target, attempt)
     user = target.login_user
     request = _connect_packet(user, credentials.password(target))
-    has_login = bool(user) or "cert" in dict(target.given)
+    has_login = bool(user) or target.has(security.CERT)
     with connections.connect(target, attempt) as connection:
         connection.write(request)
         if code := _read_return_code(connection):

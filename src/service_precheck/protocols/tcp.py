@@ -15,8 +15,9 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect, connect_any
 from service_precheck.net.stream import MESH_SETTLE_SECONDS, Stream
 from service_precheck.probe_steps import hosts
+from service_precheck.targets.options.readiness import SETTLE
 from service_precheck.targets.target import Form, Option, Scheme, Target, enclosed
-from service_precheck.targets.values import DURATION, FLAG, ValueKind
+from service_precheck.targets.values import FLAG, ValueKind
 
 # The probe searches at most this many bytes of the server's reply for the text in `expect`.
 MAX_REPLY_BYTES = 4096
@@ -56,28 +57,28 @@ def _read_expect(text: str) -> str:
     return text
 
 
-_OPTIONS = (
-    Option("each", FLAG, "every address must accept a connection, not just one", False),
-    Option(
-        "expect",
-        ValueKind("TEXT", _read_expect),
-        "text that the first 4 KiB of the server's reply must contain; write \\xHH for any byte",
-    ),
-    Option(
-        "send",
-        ValueKind("TEXT", _read_send),
-        "text to send first; write \\r\\n for a line end, and \\xHH for any byte",
-        secret=True,
-    ),
-    Option("settle", DURATION, "how long a new connection must stay open"),
+EACH = Option("each", FLAG, "every address must accept a connection, not just one", False)
+EXPECT = Option(
+    "expect",
+    ValueKind("TEXT", _read_expect),
+    "text that the first 4 KiB of the server's reply must contain; write \\xHH for any byte",
+    "",
 )
+SEND = Option(
+    "send",
+    ValueKind("TEXT", _read_send),
+    "text to send first; write \\r\\n for a line end, and \\xHH for any byte",
+    "",
+    secret=True,
+)
+_OPTIONS = (EACH, EXPECT, SEND, SETTLE)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the server keeps a connection open, or sends the text in `expect`."""
     port = target.port
     assert port is not None
-    if not target.flag("each"):
+    if not target[EACH]:
         with connect(target.host, port, attempt) as connection:
             return _check(target, connection, attempt)
     connections: list[Stream] = []
@@ -102,11 +103,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 
 def _check(target: Target, connection: Stream, attempt: Attempt) -> Verdict:
-    if send := target.text("send"):
+    if send := target[SEND]:
         connection.write(_unescaped(send))
-    if expected := target.text("expect"):
+    if expected := target[EXPECT]:
         return _expect(connection, expected, attempt)
-    settle = target.number("settle")
+    settle = target[SETTLE]
     connection.check_stays_open(settle)
     if settle is None and not connection.received and connection.is_intercepted():
         connection.check_stays_open(MESH_SETTLE_SECONDS)

@@ -12,7 +12,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.probe_steps.connections import tls_settings, try_tls_files
 from service_precheck.system import clock
-from service_precheck.targets.options.security import TLS_OPTIONS
+from service_precheck.targets.options.security import INSECURE, TLS_OPTIONS
 from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import choice
 
@@ -30,7 +30,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     assert target.port is not None
     try_tls_files(target, attempt)
     with connect(target.host, target.port, attempt) as connection:
-        if target.text("starttls"):
+        if target[STARTTLS]:
             smtp.request_tls(connection)
         began = clock.monotonic()
         session = connection.upgrade(tls_settings(target), target.host)
@@ -38,11 +38,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         if session.certificate_requested:
             wait = CERTIFICATE_REFUSAL_WAIT_SECONDS
         connection.settle(max(wait, 2 * (clock.monotonic() - began)))
-        if target.text("starttls"):
+        if target[STARTTLS]:
             smtp.leave(connection)
     alpn = f" and {session.alpn}" if session.alpn else ""
     protocol = f"{connection.peer} speaks {session.version}{alpn}"
-    if target.flag("insecure"):
+    if target[INSECURE]:
         return ready(f"{protocol}; its certificate was not checked")
     days = "1 more day" if session.days == 1 else f"{session.days} more days"
     if not session.name:
@@ -52,9 +52,12 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _notes(target: Target) -> tuple[str, ...]:
     note = f"port {target.port} usually starts with TLS; use port 587 or 25, or remove #starttls="
-    return (note,) if target.text("starttls") and target.port in (443, 465) else ()
+    return (note,) if target[STARTTLS] and target.port in (443, 465) else ()
 
 
+STARTTLS = Option(
+    "starttls", choice("smtp"), "connect in plain text, then switch to TLS with STARTTLS", ""
+)
 SCHEMES = (
     Scheme(
         "tls",
@@ -65,11 +68,7 @@ SCHEMES = (
         example="tls://ldap.example.org:636#min-days=14",
         options=(
             *TLS_OPTIONS,
-            Option(
-                "starttls",
-                choice("smtp"),
-                "connect in plain text, then switch to TLS with STARTTLS",
-            ),
+            STARTTLS,
         ),
         notes=_notes,
         port=default_port("tls"),

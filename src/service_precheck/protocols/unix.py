@@ -13,10 +13,10 @@ from service_precheck.core.errors import InvalidInput, suggestion
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect_unix
-from service_precheck.targets.target import Form, Option, Scheme, Target
-from service_precheck.targets.values import DURATION
+from service_precheck.targets.options.readiness import SETTLE
+from service_precheck.targets.target import Form, Scheme, Target
 
-_OPTIONS = (Option("settle", DURATION, "how long a new connection must stay open"),)
+_OPTIONS = (SETTLE,)
 
 
 def check(target: Target) -> Iterable[InvalidInput]:
@@ -31,7 +31,7 @@ def check(target: Target) -> Iterable[InvalidInput]:
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the server accepts a connection and keeps it open."""
     with connect_unix(target.path, attempt) as connection:
-        connection.check_stays_open(target.number("settle"))
+        connection.check_stays_open(target[SETTLE])
     return ready(f"{target.path} accepts connections")
 
 

@@ -20,7 +20,17 @@ from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
-from service_precheck.targets.target import Option, Target, masked_query
+from service_precheck.targets.options.dns import ABSOLUTE, SERVER, TYPE
+from service_precheck.targets.options.proxies import PROXY
+from service_precheck.targets.options.readiness import SRV
+from service_precheck.targets.options.security import UNIX_SOCKET
+from service_precheck.targets.target import (
+    ATTEMPT_TIMEOUT,
+    INTERVAL,
+    AnyOption,
+    Target,
+    masked_query,
+)
 from service_precheck.targets.values import write_duration
 
 # Show the delay between two attempts after these waiting times, in seconds.
@@ -122,10 +132,9 @@ def _target(target: Target, files: Files) -> Iterator[str]:
         yield _line("note", "your options take precedence over these defaults")
     yield from _options(target)
     yield from _schedule(target)
-    given = dict(target.given)
-    if scheme.name == "mongodb" and target.flag("srv"):
+    if scheme.name == "mongodb" and target[SRV]:
         yield from _seedlist(target.host, files.config())
-    elif not given.get("proxy") and not given.get("unix-socket"):
+    elif not target.has(PROXY) and not target.has(UNIX_SOCKET):
         for host in dict(target.hosts) or ([target.host] if target.host else ()):
             if not is_address(host):
                 yield from _names(target, host, files)
@@ -159,15 +168,15 @@ def _options(target: Target) -> Iterator[str]:
         yield _line("other options", ", ".join(unset))
 
 
-def _given(option: Option, node: Node) -> str:
+def _given(option: AnyOption, node: Node) -> str:
     """Return an option with the values that the user gave, or ""."""
     values = [value for name, value in node.given if name == option.name]
     shown = "***" if option.secret else ", ".join(map(option.shown, values))
     return f"{option.name}={shown}: {option.meaning}" if values else ""
 
 
-def _default(option: Option, target: Target) -> str:
-    is_limit = option.name == "attempt-timeout"
+def _default(option: AnyOption, target: Target) -> str:
+    is_limit = option is ATTEMPT_TIMEOUT
     value = write_duration(target.scheme.attempt_timeout) if is_limit else option.default_text()
     return "" if value in ("", "false") else f"{option.name}={value} (default): {option.meaning}"
 
@@ -175,7 +184,7 @@ def _default(option: Option, target: Target) -> str:
 def _schedule(target: Target) -> Iterator[str]:
     if target.scheme.watch is not None:
         yield _line("watch", "the server reports changes; without a watch, the schedule applies")
-    if interval := target.number("interval"):
+    if interval := target[INTERVAL]:
         pause = max(interval, target.scheme.min_interval, schedule.MIN_INTERVAL_SECONDS)
         yield _line("schedule", f"at once, and again after each pause of {_time(pause)}")
         return
@@ -214,18 +223,17 @@ def _attempts(target: Target, span: float) -> int:
 
 def _names(target: Target, host: str, files: Files) -> Iterator[str]:
     """Yield the names that the gate tries for a host, in order, and the DNS servers."""
-    given = dict(target.given)
-    server = given.get("server")
+    server = target[SERVER] if target.has(SERVER) else None
     listed = files.addresses(host, own_pod=target.scheme.name != "dns")
-    if not server and not given.get("type") and listed:
+    if not server and not target.has(TYPE) and listed:
         # Without a hosts file, only localhost has a fixed address.
         has_file = files.hosts_path != os.devnull
         source = f"according to {files.hosts_path}" if has_file else "by definition"
         found = f"{host} is {', '.join(listed)} {source}"
         yield _line("name", f"{found}, so the gate sends no DNS query")
         return
-    config = Config((server,)) if isinstance(server, tuple) else files.config()
-    candidates = plan(host, config, bool(given.get("absolute")))
+    config = Config((server,)) if server else files.config()
+    candidates = plan(host, config, target.is_set(ABSOLUTE))
     width = max(len(candidate.name) for candidate in candidates)
     rows = (f"{candidate.name:{width}}  {FREQUENCIES[candidate.when]}" for candidate in candidates)
     yield from _lines("names", (f"{place}. {row}" for place, row in enumerate(rows, 1)))

@@ -4,7 +4,7 @@ import shlex
 from textwrap import fill
 
 from service_precheck.targets.options.security import TLS_OPTIONS
-from service_precheck.targets.target import Option, Scheme
+from service_precheck.targets.target import AnyOption, Scheme
 from service_precheck.targets.values import FLAG
 
 COLUMNS = 80
@@ -35,14 +35,14 @@ def scheme_help(scheme: Scheme) -> str:
     return "\n\n".join(parts) + "\n"
 
 
-def _heading(option: Option) -> str | None:
+def _heading(option: AnyOption) -> str | None:
     # In some schemes, `#key=` is not about TLS.
     if option in TLS_OPTIONS:
         return "TLS"
     return next((head for head, names in SHARED.items() if option.name in names.split()), None)
 
 
-def _row(option: Option) -> str:
+def _row(option: AnyOption) -> str:
     usage, meaning = f"  #{option.name}", option.meaning
     if option.kind is not FLAG:
         usage += f"={option.kind.shape}"

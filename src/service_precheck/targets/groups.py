@@ -5,12 +5,14 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from enum import StrEnum, auto
-from typing import NamedTuple
+from typing import Final, TypeVar, cast
 
+from service_precheck.core.immutable import Immutable
 from service_precheck.core.text import escaped
 
-from .target import NAME, ON_TIMEOUT, OUTERMOST, TIMEOUT, Given, Target, quoted
+from .target import NAME, ON_TIMEOUT, OUTERMOST, TIMEOUT, Given, Option, Target, quoted
 
+T = TypeVar("T")
 # This target stands for the servers in the application's settings.
 AUTO = "auto"
 GROUP_OPTIONS = (NAME, TIMEOUT, ON_TIMEOUT, *OUTERMOST)
@@ -30,33 +32,41 @@ class GroupKind(StrEnum):
 GROUP_START = re.compile(rf"({'|'.join(GroupKind)})\(")
 
 
-class Group(NamedTuple):
+class Group(Immutable):
     """Several targets or groups, of which at least `need` must be ready.
 
     The member of a `not` group must be gone. `given` contains the group's options. The group of
     all targets may have `notes` for the start of the log, which describe what `auto` has found.
     """
 
-    kind: GroupKind
-    need: int
-    members: tuple[Node, ...]
-    given: Given = ()
-    notes: tuple[str, ...] = ()
+    def __init__(
+        self,
+        kind: GroupKind,
+        need: int,
+        members: tuple[Node, ...],
+        given: Given = (),
+        notes: tuple[str, ...] = (),
+    ) -> None:
+        self.kind: Final = kind
+        self.need: Final = need
+        self.members: Final = members
+        self.given: Final = given
+        self.notes: Final = notes
 
     @property
     def has_auto(self) -> bool:
         """True if `auto` is among the members."""
         return any(map(is_auto, self.members))
 
-    def option(self, name: str) -> object:
+    def __getitem__(self, option: Option[T]) -> T:
         """Return the value of an option, or its default."""
-        return dict(self.given).get(name, _OPTIONS[name].default)
+        return cast("T", dict(self.given).get(option.name, _OPTIONS[option.name].default))
 
     @property
     def name(self) -> str:
         """The display name: the `name` option, or else the names of the members."""
-        label = self.option("name")
-        return escaped(str(label)) if label else self._spell([node.name for node in self.members])
+        label = self[NAME]
+        return escaped(label) if label else self._spell([node.name for node in self.members])
 
     def __str__(self) -> str:
         """Return the group with its options, with its secrets masked."""
@@ -94,7 +104,7 @@ def is_auto(node: Node) -> bool:
 
 def may_start_without(node: Node) -> bool:
     """Return True if a target or a group has `#on-timeout=start`."""
-    return node.option(ON_TIMEOUT.name) == "start"
+    return node[ON_TIMEOUT] == "start"
 
 
 def as_member(text: str) -> str:
@@ -133,4 +143,4 @@ def map_leaves(node: Node, change: Callable[[Target], Target]) -> Node:
     """Return a copy of a tree, with `change(target)` in place of each target."""
     if isinstance(node, Target):
         return change(node)
-    return node._replace(members=tuple(map_leaves(member, change) for member in node.members))
+    return node.replace(members=tuple(map_leaves(member, change) for member in node.members))

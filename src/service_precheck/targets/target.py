@@ -9,12 +9,26 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from enum import StrEnum
-from typing import Any, Final, NamedTuple
+from typing import (
+    Any,
+    Final,
+    Generic,
+    Literal,
+    NamedTuple,
+    Protocol,
+    Self,
+    TypedDict,
+    TypeVar,
+    Unpack,
+    cast,
+    overload,
+)
 from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.immutable import Immutable
+from service_precheck.core.secrets import NO_PASSWORD, Password
 from service_precheck.core.text import escaped, percent_decoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
@@ -28,10 +42,23 @@ VARIABLE_NAME = "[A-Za-z_.-][A-Za-z0-9_.-]*"
 MAX_TARGET_LENGTH = 65_536
 # The names and values of options, in the order in which they were written.
 Given = tuple[tuple[str, object], ...]
+T_co = TypeVar("T_co", covariant=True)
+T_contra = TypeVar("T_contra", contravariant=True)
+V = TypeVar("V")
 
 
-class Option(NamedTuple):
-    """One option of a scheme: a row of its table.
+class _Traits(TypedDict, total=False):
+    """The fields of an option that do not affect the type of its value."""
+
+    secret: bool
+    negatable: bool
+    allowed_in_annotation: bool
+    check: Callable[[Target], Iterable[InvalidInput]] | None
+    read_files: Callable[[Target], object] | None
+
+
+class Option(Immutable, Generic[T_co]):
+    """One option of a scheme: a row of its table. `target[option]` has the type `T_co`.
 
     `meaning` explains it in one sentence without a full stop. `default` is its value if it is not
     given. An option with `many` may be repeated, and its value is a tuple. The value of a `secret`
@@ -40,18 +67,76 @@ class Option(NamedTuple):
     raises UsageError for invalid files. `not(...)` rejects an option that is not `negatable`.
     `allowed_in_annotation` must be False if the option can make the gate run a program, because
     somebody who may only annotate a pod must not run programs in it.
+
+    The default of a text is usually "", which the help does not show. A scheme can reword a shared
+    option with `replace(meaning=...)`.
     """
 
     name: str
-    kind: ValueKind
+    kind: ValueKind[Any]
     meaning: str
-    default: object = None
-    many: bool = False
-    secret: bool = False
-    negatable: bool = True
-    allowed_in_annotation: bool = True
-    check: Callable[[Target], Iterable[InvalidInput]] | None = None
-    read_files: Callable[[Target], object] | None = None
+    default: object
+    many: bool
+    secret: bool
+    negatable: bool
+    allowed_in_annotation: bool
+    check: Callable[[Target], Iterable[InvalidInput]] | None
+    read_files: Callable[[Target], object] | None
+
+    @overload
+    def __init__(
+        self: Option[V | None], name: str, kind: ValueKind[V], meaning: str, **rest: Unpack[_Traits]
+    ) -> None: ...
+
+    @overload
+    def __init__(
+        self: Option[V],
+        name: str,
+        kind: ValueKind[V],
+        meaning: str,
+        default: V,
+        **rest: Unpack[_Traits],
+    ) -> None: ...
+
+    @overload
+    def __init__(
+        self: Option[tuple[V, ...]],
+        name: str,
+        kind: ValueKind[V],
+        meaning: str,
+        default: tuple[V, ...] = ...,
+        *,
+        many: Literal[True],
+        **rest: Unpack[_Traits],
+    ) -> None: ...
+
+    def __init__(
+        self,
+        name: str,
+        kind: ValueKind[Any],
+        meaning: str,
+        default: object = None,
+        *,
+        many: bool = False,
+        secret: bool = False,
+        negatable: bool = True,
+        allowed_in_annotation: bool = True,
+        check: Callable[[Target], Iterable[InvalidInput]] | None = None,
+        read_files: Callable[[Target], object] | None = None,
+    ) -> None:
+        # Every run creates dozens of options, and one call is much faster than ten assignments.
+        vars(self).update(
+            name=name,
+            kind=kind,
+            meaning=meaning,
+            default=default,
+            many=many,
+            secret=secret,
+            negatable=negatable,
+            allowed_in_annotation=allowed_in_annotation,
+            check=check,
+            read_files=read_files,
+        )
 
     @property
     def value_if_absent(self) -> object:
@@ -63,6 +148,11 @@ class Option(NamedTuple):
         if self.many and "|" in self.kind.shape:
             return tuple(self.kind.read(word.strip()) for word in re.split("[,|]", text))
         return (self.kind.read(text),)
+
+    def given(self, value: T_co) -> Given:  # type: ignore[misc]  # The value is not stored.
+        """Return this option with a value, as in `Target.given`. With `many`, pass a tuple."""
+        values = cast("tuple[object, ...]", value) if self.many else (value,)
+        return tuple((self.name, each) for each in values)
 
     def default_text(self) -> str:
         """Return the default as it is written in a target, or "" if there is none."""
@@ -91,7 +181,18 @@ class Option(NamedTuple):
         return f"{user}:***"
 
 
-NAME = Option("name", TEXT, "the name to show for this dependency")
+class _Settable(Protocol[T_contra]):
+    """An option as `with_option` sees it. With `Option[V]`, mypy would accept any value."""
+
+    name: str
+
+    def given(self, value: T_contra) -> Given: ...
+
+
+# An option in a table, or in code that treats all options alike.
+AnyOption = Option[Any]
+
+NAME = Option("name", TEXT, "the name to show for this dependency", "")
 TIMEOUT = Option("timeout", DURATION, "give up on this target after this long")
 ON_TIMEOUT = Option(
     "on-timeout",
@@ -110,21 +211,17 @@ URGENCY = Option(
     "urgency",
     choice("required", "strong", "weak", "none"),
     "how much a problem raises the monitor's severity; required, or weak with #optional",
+    "",
 )
-DESCRIPTION = Option("description", LINE, "what this dependency is for; the monitor shows it")
-RUNBOOK = Option("runbook", LINK, "the URL of a runbook for outages; the monitor links to it")
+DESCRIPTION = Option("description", LINE, "what this dependency is for; the monitor shows it", "")
+RUNBOOK = Option("runbook", LINK, "the URL of a runbook for outages; the monitor links to it", "")
+ATTEMPT_TIMEOUT = Option("attempt-timeout", DURATION, "the timeout of one attempt")
+SUCCESSES = Option("successes", NUMBER, "how many attempts in a row must succeed", 1)
+INTERVAL = Option("interval", DURATION, "the pause between two attempts")
 # The options of a whole dependency. The members of a group cannot have them.
 OUTERMOST = (OPTIONAL, ON_LOST, URGENCY, DESCRIPTION, RUNBOOK)
 # The options that every target has.
-COMMON = (
-    NAME,
-    TIMEOUT,
-    ON_TIMEOUT,
-    *OUTERMOST,
-    Option("attempt-timeout", DURATION, "the timeout of one attempt"),
-    Option("successes", NUMBER, "how many attempts in a row must succeed", 1),
-    Option("interval", DURATION, "the pause between two attempts"),
-)
+COMMON = (NAME, TIMEOUT, ON_TIMEOUT, *OUTERMOST, ATTEMPT_TIMEOUT, SUCCESSES, INTERVAL)
 
 
 def is_usual_name(text: str) -> bool:
@@ -184,8 +281,8 @@ class Scheme(NamedTuple):
         servers, so they reject two members that differ only in their database or credentials.
     token_as_user: True if a user without a password may itself be the secret, as in
         `https://TOKEN@api`. The gate then masks it.
-    not_implies: the name of a flag that `not(...)` sets, because the probe could not otherwise
-        prove that the target is gone.
+    not_implies: a flag that `not(...)` sets, because the probe could not otherwise prove that
+        the target is gone.
     objects: the options that each name an object that must exist. The probe stops at the first
         missing object, so a target in `not(...)` may name only one.
     looks_inside: returns True if a target is about something inside its server in another way than
@@ -205,7 +302,7 @@ class Scheme(NamedTuple):
     causes: tuple[str, ...] = ()
     gone: tuple[str, ...] | None = None
     query: tuple[str, ...] = ()
-    options: tuple[Option, ...] = ()
+    options: tuple[AnyOption, ...] = ()
     port: int | None = None
     min_interval: float = 0.0
     attempt_timeout: float = 5.0
@@ -217,11 +314,11 @@ class Scheme(NamedTuple):
     common_name: bool = False
     databases: bool = False
     token_as_user: bool = True
-    not_implies: str = ""
-    objects: tuple[str, ...] = ()
+    not_implies: Option[bool] | None = None
+    objects: tuple[AnyOption, ...] = ()
     looks_inside: Callable[[Target], bool] = lambda _: False
-    needs_login: tuple[str, ...] = ()
-    common: tuple[Option, ...] = COMMON
+    needs_login: tuple[AnyOption, ...] = ()
+    common: tuple[AnyOption, ...] = COMMON
 
     @property
     def has_driver(self) -> bool:
@@ -229,7 +326,7 @@ class Scheme(NamedTuple):
         return self.port == 0
 
     def over_tls(
-        self, name: str, example: str, options: tuple[Option, ...], **changes: object
+        self, name: str, example: str, options: tuple[AnyOption, ...], **changes: object
     ) -> Scheme:
         """Return a new scheme `name`, which speaks the protocol of this one over TLS.
 
@@ -255,8 +352,12 @@ class Scheme(NamedTuple):
                 found += option.check(target)
         return tuple(dict.fromkeys(found))
 
-    def option(self, name: str) -> Option | None:
-        """Return the option with this name, or None if the scheme does not have it."""
+    def has(self, option: AnyOption) -> bool:
+        """Return True if the scheme has an option with the same name."""
+        return self.option(option.name) is not None
+
+    def option(self, name: str) -> AnyOption | None:
+        """Return the option with a name that the user wrote, or None if the scheme lacks it."""
         return next((option for option in (*self.options, *COMMON) if option.name == name), None)
 
 
@@ -269,7 +370,7 @@ class Target(Immutable):
 
     host: a name, or an IP address without brackets.
     more: the hosts after the first one, with their ports.
-    given: the options that the target was written with. The methods below also return defaults.
+    given: the options that the target was written with. `target[OPTION]` also returns defaults.
     bare: True for a target without a scheme.
     apart: the options that distinguish this target from others with the same address.
     secrets: the secrets in the target's text. Those in its userinfo and query are added.
@@ -289,7 +390,7 @@ class Target(Immutable):
         path: str = "",
         query: str = "",
         user: str = "",
-        password: str = "",
+        password: Password = NO_PASSWORD,
         given: Given = (),
         bare: bool = False,
         apart: Given = (),
@@ -312,7 +413,7 @@ class Target(Immutable):
         self.notes: Final = notes
         self.unusable: Final = unusable
         self.found_in: Final = found_in
-        found = {*secrets, password, *query_secrets(query, scheme.query)}
+        found = {*secrets, password.reveal(), *query_secrets(query, scheme.query)}
         if len(user) > MAX_UNMASKED_LENGTH and self.user_may_be_token():
             found.add(user)
         self.secrets: Final = tuple(found - {""})
@@ -338,15 +439,14 @@ class Target(Immutable):
         """True if the target is about something inside a server, such as a key or a row."""
         if self.scheme.form is Form.NAME:
             return False
-        names_object = any(name in self.scheme.objects for name, _ in self.given)
-        return names_object or self.scheme.looks_inside(self)
+        return any(map(self.has, self.scheme.objects)) or self.scheme.looks_inside(self)
 
     @property
     def needs_login(self) -> bool:
         """True if the user has asked for more than a check without credentials can prove."""
         if self.fails_at_refusal or self.looks_inside:
             return True
-        return any(self.is_set(name) for name in self.scheme.needs_login)
+        return any(map(self.is_set, self.scheme.needs_login))
 
     @property
     def gone(self) -> tuple[str, ...]:
@@ -360,45 +460,38 @@ class Target(Immutable):
         return causes
 
     @property
-    def given_options(self) -> list[Option]:
+    def given_options(self) -> list[AnyOption]:
         """The options that the target was written with, each once."""
         return [self._row(name) for name in dict(self.given)]
 
-    def values(self, name: str) -> tuple[object, ...]:
-        """Return the values of an option that may be repeated, or its default."""
-        given = tuple(value for option, value in self.given if option == name)
-        if given:
-            return given
-        default = self.option(name)
-        assert isinstance(default, tuple)
-        return default
+    def __getitem__(self, option: Option[V]) -> V:
+        """Return the value of an option, or its default.
 
-    def option(self, name: str) -> object:
-        """Return the value of an option, or its default."""
-        given = dict(self.given)
-        return given[name] if name in given else self._row(name).value_if_absent
+        The scheme must have an option with this name, and its own row supplies the default.
+        """
+        row = self._row(option.name)
+        values = [value for name, value in self.given if name == option.name]
+        if not values:
+            return cast("V", row.value_if_absent)
+        return cast("V", tuple(values) if row.many else values[-1])
 
-    def text(self, name: str) -> str:
-        """Return the value of a text option, or "" if it is not given."""
-        value = self.option(name)
-        return value if isinstance(value, str) else ""
+    def has(self, option: AnyOption) -> bool:
+        """Return True if the target was written with an option, with any value."""
+        return any(name == option.name for name, _ in self.given)
 
-    def texts(self, name: str) -> tuple[str, ...]:
-        """Return the values of a text option that may be repeated."""
-        return tuple(value for value in self.values(name) if isinstance(value, str))
-
-    def number(self, name: str) -> float | None:
-        """Return the value of a numeric option (in seconds or bytes), or None without one."""
-        value = self.option(name)
-        return value if isinstance(value, int | float) else None
-
-    def flag(self, name: str) -> bool:
-        """Return True if a flag is set."""
-        return self.option(name) is True
-
-    def is_set(self, name: str) -> bool:
+    def is_set(self, option: AnyOption) -> bool:
         """Return True if the target was written with an option, unless it turns a flag off."""
-        return any(option == name and value is not False for option, value in self.given)
+        return any(name == option.name and value is not False for name, value in self.given)
+
+    def with_option(self, option: _Settable[V], value: V) -> Self:
+        """Return a copy whose options end with this one. It replaces any earlier values."""
+        others = tuple(pair for pair in self.given if pair[0] != option.name)
+        return self.replace(given=others + option.given(value))
+
+    def without(self, *options: AnyOption) -> Self:
+        """Return a copy that lacks these options."""
+        names = {option.name for option in options}
+        return self.replace(given=tuple(pair for pair in self.given if pair[0] not in names))
 
     @property
     def fails_at_refusal(self) -> bool:
@@ -414,9 +507,7 @@ class Target(Immutable):
     @property
     def login_user(self) -> str:
         """The user from `#user=` or from the URL."""
-        if self.scheme.option("user") and self.text("user"):
-            return self.text("user")
-        return self.user
+        return str(dict(self.given).get("user") or self.user)
 
     def has_credentials(self) -> bool:
         """Return True if the target contains a secret, or names a file that does."""
@@ -452,8 +543,8 @@ class Target(Immutable):
     @property
     def name(self) -> str:
         """The display name: the `name` option, or else the address with the options in `apart`."""
-        if self.text("name"):
-            return escaped(self.text("name"))
+        if self[NAME]:
+            return escaped(self[NAME])
         return self.address() + self._spell_options(self.apart, masked=True)
 
     def __str__(self) -> str:
@@ -468,7 +559,7 @@ class Target(Immutable):
         """Return the target as text, with its secrets and its default port."""
         return self._spell(masked=False) + self._spell_options(self.given, masked=False)
 
-    def _row(self, name: str) -> Option:
+    def _row(self, name: str) -> AnyOption:
         row = self.scheme.option(name)
         assert row is not None, f"{self.scheme.name}:// declares no option #{name}"
         return row
@@ -485,7 +576,7 @@ class Target(Immutable):
             userinfo = self._masked_userinfo()
             query = masked_query(self.query, self.scheme.query)
         else:
-            userinfo = written_userinfo(self.user, self.password)
+            userinfo = written_userinfo(self.user, self.password.reveal())
             query = self.query
         url = f"{self.scheme.name}://{userinfo}{where}{self.path}"
         return f"{url}?{query}" if query else url

@@ -2,18 +2,21 @@
 
 import re
 from collections.abc import Callable
+from typing import Generic, TypeVar
 
 from service_precheck.core.errors import invalid
 
+T = TypeVar("T")
 
-class ValueKind:
+
+class ValueKind(Generic[T]):
     """A kind of value. `shape` shows in the help what to write.
 
     `read` converts text to a value or raises UsageError, and `write` does the opposite.
     """
 
     def __init__(
-        self, shape: str, read: Callable[[str], object], write: Callable[[object], str] = str
+        self, shape: str, read: Callable[[str], T], write: Callable[[object], str] = str
     ) -> None:
         self.shape = shape
         self.read = read
@@ -52,7 +55,7 @@ def write_duration(value: object) -> str:
     return f"{value:.6f}".rstrip("0") + "s"
 
 
-def _count(minimum: int, maximum: int = 1_000_000) -> Callable[[str], object]:
+def _count(minimum: int, maximum: int = 1_000_000) -> Callable[[str], int]:
     advice = f"use a number from {minimum} to {maximum}"
 
     def read(text: str) -> int:
@@ -128,7 +131,7 @@ def _positive_duration(text: str) -> float:
     return duration
 
 
-def choice(*values: str) -> ValueKind:
+def choice(*values: str) -> ValueKind[str]:
     """Return the kind that allows only these words."""
     *others, last = values
     advice = f"use {', '.join(others)} or {last}" if others else f"use {last}"
@@ -149,7 +152,7 @@ def _table(text: str) -> str:
 
 
 TEXT = ValueKind("TEXT", _text)
-TABLE = ValueKind("NAME", _table)
+TABLE_NAME = ValueKind("NAME", _table)
 # A text without line breaks or other control characters, which a probe can send as part of a line.
 LINE = ValueKind("TEXT", _line)
 LINK = ValueKind("URL", _link)

@@ -15,6 +15,7 @@ from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.elasticsearch import errors
 from service_precheck.protocols.elasticsearch.client import ServerError, quoted
 from service_precheck.protocols.elasticsearch.health import check_health, check_state, check_writes
+from service_precheck.protocols.elasticsearch.options import INDEX
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
@@ -433,7 +434,7 @@ def test_writable(options: str, expected: list[str]) -> None:
     """
     leaf = target_with(options)
     state: dict[str, object] = {"metadata": {"indices": {"a": {"state": "open"}}}}
-    names = leaf.texts("index") or [""] * len(expected)
+    names = leaf[INDEX] or [""] * len(expected)
     assert [check_writes(leaf, state, name, ["a"], PEER) for name in names] == expected
 
 

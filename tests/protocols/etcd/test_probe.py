@@ -11,6 +11,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
+from service_precheck.protocols.etcd.probe import KEY
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
@@ -304,4 +305,4 @@ def test_hosts() -> None:
     leaf = grammar.parse("etcd://etcd-0.etcd,etcd-1.etcd:12379,[::1]/#key=/config/app")
     assert isinstance(leaf, Target)
     assert leaf.hosts == (("etcd-0.etcd", 2379), ("etcd-1.etcd", 12379), ("::1", 2379))
-    assert leaf.text("key") == "/config/app"
+    assert leaf[KEY] == "/config/app"

@@ -91,7 +91,7 @@ def test_a_connection_string_in_a_variable() -> None:
     for dsn in (f"host=db user=app password={password}", f"app:{password}@tcp(db:3306)/x"):
         for text in ("$(DSN)#name=x", "any($(DSN)#name=x, b)"):
             target = next(leaves(parse_all([(text, "")], {"DSN": dsn})))
-            assert (target.host, target.user, target.password) == ("db", "app", password)
+            assert (target.host, target.user, target.password.reveal()) == ("db", "app", password)
 
 
 @pytest.mark.parametrize(
@@ -192,7 +192,7 @@ def test_connection_strings_agree_with_libpq(
         return
     theirs = conninfo_to_dict(text)
     assert (target.host, target.user) == (theirs["host"], theirs["user"])
-    assert target.password == theirs.get("password", "")
+    assert target.password.reveal() == theirs.get("password", "")
     assert unquote(target.path).removeprefix("/") == theirs.get("dbname", "")
 
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import UsageError
+from service_precheck.protocols.sql.probe import QUERY
 from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import Target
 
@@ -67,7 +68,7 @@ def test_descriptors() -> None:
 def test_password_in_a_variable(url: str) -> None:
     """No character of a password counts as syntax."""
     password = '{a}};b=@/#%41 "$x?'
-    assert read(url, PW=password).password == password
+    assert read(url, PW=password).password.reveal() == password
 
 
 @pytest.mark.parametrize(
@@ -149,7 +150,7 @@ def test_missing_package(
 )
 def test_reading_queries(query: str) -> None:
     """Names, texts and comments may resemble statements that write."""
-    assert read(f"mssql://db#query={query}").text("query") == query.lstrip(";")
+    assert read(f"mssql://db#query={query}")[QUERY] == query.lstrip(";")
 
 
 @pytest.mark.slow

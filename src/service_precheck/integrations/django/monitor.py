@@ -61,7 +61,7 @@ class ProjectMonitor(Monitor):
     def _read_targets(self, _targets: tuple[str, ...], /) -> Group:
         root = expanded(self._project.root(), os.environ, optional=True)
         members = (noticing_writes(node) if node.name in WRITTEN else node for node in root.members)
-        return root._replace(members=tuple(members))
+        return root.replace(members=tuple(members))
 
     def _tracked_names(self) -> list[str]:
         return [*super()._tracked_names(), *self._project.unwatched]

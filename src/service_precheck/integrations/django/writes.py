@@ -13,6 +13,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.groups import Group, Node
+from service_precheck.targets.options.readiness import LINK, MAX_LAG, ROLE
 from service_precheck.targets.target import Target
 
 # The backends to which every project writes.
@@ -20,7 +21,7 @@ WRITTEN = ("db", "cache", "broker")
 # These check writes with `#role=primary`. The probe for AMQP always notices an alarm.
 SCHEMES = ("postgresql", "mysql", "redis")
 # With one of these options, the user has already chosen what to expect.
-CHOICES = {"role", "link", "max-lag"}
+CHOICES = (ROLE, LINK, MAX_LAG)
 REJECTIONS = (Cause.READ_ONLY, Cause.ALARM)
 # After these failures, a second try would lack the time, or repeat a refused login.
 CONCLUSIVE = (*NOT_REACHED, Cause.RESOLVER_TIMEOUT, Cause.NO_REPLY, Cause.AUTH_REFUSED)
@@ -31,15 +32,15 @@ def noticing_writes(node: Node) -> Node:
     if isinstance(node, Group):
         # Django and Celery write to the first server.
         first, *others = node.members
-        return node._replace(members=(noticing_writes(first), *others))
+        return node.replace(members=(noticing_writes(first), *others))
     protocol = node.scheme.plain or node.scheme.name
-    if protocol not in SCHEMES or CHOICES & dict(node.given).keys():
+    if protocol not in SCHEMES or any(map(node.has, CHOICES)):
         return node
     return node.replace(scheme=node.scheme._replace(probe=partial(_probe, node.scheme.probe)))
 
 
 def _probe(probe: Callable[[Target, Attempt], Verdict], plain: Target, attempt: Attempt) -> Verdict:
-    strict = plain.replace(given=(*plain.given, ("role", "primary")))
+    strict = plain.with_option(ROLE, "primary")
     if strict.scheme.errors(strict):
         return probe(plain, attempt)
     try:

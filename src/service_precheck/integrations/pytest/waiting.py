@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from textwrap import fill
-from typing import TextIO, cast
+from typing import TextIO
 
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.engine.plan import expanded
@@ -40,7 +40,7 @@ def wait_once(
         raise invalid(f"each target of {source} must be a str", "to pass a list, write *targets")
     places = {text: f"target {number} of {source}" for number, text in enumerate(texts, 1)}
     try:
-        seconds = cast("float", DURATION.read(timeout))
+        seconds = DURATION.read(timeout)
     except UsageError as error:
         found = error.errors[0]
         raise invalid(f"the timeout of {source}: {found.problem}", found.correction) from None

@@ -5,8 +5,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
+from service_precheck.targets.options.schema import MIGRATION, MIGRATION_DIR
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import LINE, PATH, ValueKind, choice
+from service_precheck.targets.values import ValueKind, choice
 
 from .alembic import Revision, Revisions
 from .folders import read_folder
@@ -42,16 +43,16 @@ class NeededMigrations:
 
 def waits_for_migrations(target: Target) -> bool:
     """Return True if a target requires any migration."""
-    return bool(target.texts("migration") or target.texts("migration-dir"))
+    return bool(target[MIGRATION] or target[MIGRATION_DIR])
 
 
 def read_needs(target: Target) -> NeededMigrations:
     """Return what a target and its folders require. Raises UsageError."""
-    tool = BY_NAME.get(target.text("migration-tool"))
-    ids = list(target.texts("migration"))
+    tool = BY_NAME.get(target[MIGRATION_TOOL])
+    ids = list(target[MIGRATION])
     revisions: list[Revision] = []
     baselines: list[str] = []
-    for folder in target.texts("migration-dir"):
+    for folder in target[MIGRATION_DIR]:
         files = read_folder(folder, tool)
         tool = files.tool
         ids += files.ids
@@ -59,7 +60,7 @@ def read_needs(target: Target) -> NeededMigrations:
         baselines += files.baselines
     if tool and (error := next(_errors_for(tool, target), None)):
         raise UsageError(error)
-    schema, _, table = target.text("migration-table").rpartition(".")
+    schema, _, table = target[MIGRATION_TABLE].rpartition(".")
     return NeededMigrations(
         tool,
         schema,
@@ -67,14 +68,14 @@ def read_needs(target: Target) -> NeededMigrations:
         ids=tuple(dict.fromkeys(ids)),
         revisions=Revisions(revisions),
         baselines=tuple(baselines),
-        trusts_unknown=target.text("on-unknown-revision") == "ready",
+        trusts_unknown=target[ON_UNKNOWN_REVISION] == "ready",
     )
 
 
 def _errors_for(tool: MigrationTool, target: Target) -> Iterator[InvalidInput]:
-    yield from filter(None, map(tool.id_error, target.texts("migration")))
-    has_folder = bool(target.texts("migration-dir"))
-    has_chosen = bool(target.text("on-unknown-revision"))
+    yield from filter(None, map(tool.id_error, target[MIGRATION]))
+    has_folder = bool(target[MIGRATION_DIR])
+    has_chosen = bool(target[ON_UNKNOWN_REVISION])
     if has_folder and not tool.files:
         advice = f"name the newest migration, as in #migration={tool.example_id}"
         yield InvalidInput(f"#migration-dir= does not work with {tool.name}", advice)
@@ -85,13 +86,13 @@ def _errors_for(tool: MigrationTool, target: Target) -> Iterator[InvalidInput]:
 
 
 def _check_text(target: Target) -> Iterator[InvalidInput]:
-    names = list(filter(target.text, ("migration-tool", "migration-table")))
-    if target.text("on-unknown-revision") and not target.texts("migration-dir"):
+    names = [option.name for option in (MIGRATION_TOOL, MIGRATION_TABLE) if target[option]]
+    if target[ON_UNKNOWN_REVISION] and not target[MIGRATION_DIR]:
         yield InvalidInput("#on-unknown-revision= needs Alembic's files", "add #migration-dir=PATH")
     elif names and not waits_for_migrations(target):
         advice = "add #migration=ID or #migration-dir=PATH"
         yield InvalidInput(f"#{names[0]}= has no effect without a migration to wait for", advice)
-    elif tool := BY_NAME.get(target.text("migration-tool")):
+    elif tool := BY_NAME.get(target[MIGRATION_TOOL]):
         yield from _errors_for(tool, target)
 
 
@@ -102,36 +103,28 @@ def _read_table(text: str) -> str:
     return name
 
 
+MIGRATION_TOOL = Option(
+    "migration-tool",
+    choice(*BY_NAME),
+    "the migration tool; needed if the gate finds the tables or files of several tools",
+    "",
+)
+MIGRATION_TABLE = Option(
+    "migration-table",
+    ValueKind("NAME", _read_table),
+    "the tool's table, if it has another name or schema than usual: NAME or SCHEMA.NAME",
+    "",
+)
+ON_UNKNOWN_REVISION = Option(
+    "on-unknown-revision",
+    choice("ready", "wait"),
+    "what to do if the database is at an Alembic revision that is not in the files",
+    "",
+)
 MIGRATION_OPTIONS = (
-    Option(
-        "migration",
-        ValueKind("ID", LINE.read),
-        "a migration that must have succeeded; later migrations do not matter",
-        many=True,
-        negatable=False,
-        check=_check_text,
-    ),
-    Option(
-        "migration-dir",
-        PATH,
-        "a folder with the application's migrations, which must all have succeeded",
-        many=True,
-        negatable=False,
-        read_files=read_needs,
-    ),
-    Option(
-        "migration-tool",
-        choice(*BY_NAME),
-        "the migration tool; needed if the gate finds the tables or files of several tools",
-    ),
-    Option(
-        "migration-table",
-        ValueKind("NAME", _read_table),
-        "the tool's table, if it has another name or schema than usual: NAME or SCHEMA.NAME",
-    ),
-    Option(
-        "on-unknown-revision",
-        choice("ready", "wait"),
-        "what to do if the database is at an Alembic revision that is not in the files",
-    ),
+    MIGRATION.replace(check=_check_text),
+    MIGRATION_DIR.replace(read_files=read_needs),
+    MIGRATION_TOOL,
+    MIGRATION_TABLE,
+    ON_UNKNOWN_REVISION,
 )

@@ -5,31 +5,29 @@ from collections.abc import Iterator
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
+from service_precheck.targets.options.security import MECHANISM
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, TEXT, choice
 
 from . import messages
 
-OPTIONS = (
-    *security.CREDENTIAL_OPTIONS,
-    security.ON_AUTH_REFUSED,
-    Option("queue", TEXT, "a queue that must exist", many=True),
-    Option("exchange", TEXT, "an exchange that must exist", many=True),
-    Option("alarms", FLAG, "wait while a memory or disk alarm blocks publishers", False),
-)
+QUEUE = Option("queue", TEXT, "a queue that must exist", many=True)
+EXCHANGE = Option("exchange", TEXT, "an exchange that must exist", many=True)
+ALARMS = Option("alarms", FLAG, "wait while a memory or disk alarm blocks publishers", False)
+OPTIONS = (*security.CREDENTIAL_OPTIONS, security.ON_AUTH_REFUSED, QUEUE, EXCHANGE, ALARMS)
 TLS_ONLY = (
-    Option(
-        "mechanism",
-        choice("plain", "external"),
-        "plain: log in with user and password; external: log in with the client's certificate",
-        "plain",
+    MECHANISM.replace(
+        kind=choice("plain", "external"),
+        meaning="plain: log in with user and password; external: log in with the client's "
+        "certificate",
+        default="plain",
     ),
     *security.TLS_OPTIONS,
 )
 # RabbitMQ's own clients accept this parameter in the URL of a broker.
 QUERY = ("auth_mechanism",)
 # A broker does not show queues, exchanges and alarms without credentials.
-NEED_LOGIN = ("queue", "exchange", "alarms")
+NEED_LOGIN = (QUEUE, EXCHANGE, ALARMS)
 
 
 def vhost(target: Target) -> str:
@@ -39,7 +37,7 @@ def vhost(target: Target) -> str:
 
 def is_external(target: Target) -> bool:
     """Return True if the target logs in with the client's certificate."""
-    return bool(target.scheme.plain) and "external" in (*_in_url(target), target.text("mechanism"))
+    return bool(target.scheme.plain) and "external" in (*_in_url(target), target[MECHANISM])
 
 
 def _in_url(target: Target) -> set[str]:
@@ -65,11 +63,11 @@ def check(target: Target) -> Iterator[InvalidInput]:
             "use plain, or external with amqps://",
         )
     names = [("the vhost", vhost(target))]
-    names += [(f"#{kind}=", name) for kind in ("queue", "exchange") for name in target.texts(kind)]
+    names += [(f"#{kind.name}=", name) for kind in (QUEUE, EXCHANGE) for name in target[kind]]
     for what, name in names:
         if len(messages.raw(name)) > 255:
             yield InvalidInput(f"{what} is longer than 255 bytes", "use a shorter name")
-    if external and not target.text("cert"):
+    if external and not target[security.CERT]:
         yield InvalidInput("the mechanism external needs a client certificate", "add #cert=PATH")
     if external and target.login_user:
         yield InvalidInput(

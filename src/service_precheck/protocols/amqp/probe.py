@@ -39,7 +39,19 @@ from . import messages
 from .client import CHANNEL, Client, ServerError
 from .errors import explain, explain_channel
 from .messages import Broker
-from .options import NEED_LOGIN, OPTIONS, QUERY, TLS_ONLY, check, is_external, notes, vhost
+from .options import (
+    ALARMS,
+    EXCHANGE,
+    NEED_LOGIN,
+    OPTIONS,
+    QUERY,
+    QUEUE,
+    TLS_ONLY,
+    check,
+    is_external,
+    notes,
+    vhost,
+)
 
 CONNECTION_CLOSE = messages.method(
     0, messages.CLOSE, messages.number(200, 2), messages.short("done"), bytes(4)
@@ -100,13 +112,13 @@ def _check(target: Target, client: Client, password: str) -> Verdict:
     opened = f"{client.peer} ({broker.name}) opens vhost {vhost(target)} for {user}"
     proofs = [opened]
     try:
-        for kind in ("queue", "exchange"):
-            proofs += [_find(client, kind, name, opened) for name in target.texts(kind)]
+        for kind in (QUEUE, EXCHANGE):
+            proofs += [_find(client, kind.name, name, opened) for name in target[kind]]
     except (NotReady, ServerError):
         _close_quietly(client)
         raise
     alarm = _leave(client, broker)
-    if not target.flag("alarms"):
+    if not target[ALARMS]:
         if alarm:
             proofs.append(f"publishers are blocked: {alarm}")
         return Verdict(None, ", ".join(proofs), read_only=bool(alarm))
@@ -201,7 +213,7 @@ _AMQP = Scheme(
         Cause.UNSUPPORTED,
     ),
     gone=(*NOBODY, Cause.MISSING_OBJECT),
-    objects=("queue", "exchange"),
+    objects=(QUEUE, EXCHANGE),
     options=OPTIONS,
     needs_login=NEED_LOGIN,
     query=QUERY,

@@ -84,7 +84,7 @@ def _check_node(target: Target, client: Client) -> str:
     authenticator = client.start()
     if authenticator and not user:
         seen = f"{client.peer} requires authentication"
-        if target.text("table"):
+        if target[TABLE]:
             raise blocked(Cause.AUTH_REQUIRED, seen, "log in with #user= and #password-file=")
         if keyspace:
             seen += ", so the keyspace was not checked"
@@ -95,7 +95,7 @@ def _check_node(target: Target, client: Client) -> str:
     if keyspace:
         _use_keyspace(client, keyspace)
         proven.append(f"has the keyspace {keyspace}")
-    if target.text("table"):
+    if target[TABLE]:
         proven.append(_read_table(target, client, tokens))
     return f"{client.peer} {', '.join(proven)} ({description})"
 
@@ -134,7 +134,7 @@ def _use_keyspace(client: Client, keyspace: str) -> None:
 
 def _read_table(target: Target, client: Client, own: bytes) -> str:
     """Read from each part of the table, and describe the result. `own` has this node's tokens."""
-    keyspace, name, level = target.path.strip("/"), target.text("table"), target.text("consistency")
+    keyspace, name, level = target.path.strip("/"), target[TABLE], target[CONSISTENCY]
     table = f"{keyspace}.{name}"
     where = f"keyspace_name = '{keyspace}' AND table_name = '{name}'"
     # The parser has checked both names.
@@ -184,7 +184,7 @@ def _explain(error: ServerError, target: Target, doing: str = "") -> NotReady:
     if error.required:
         state = "up" if error.code == ErrorCode.UNAVAILABLE else "replied"
         seen = f"{seen} ({error.required} replicas required, {error.replicas} {state})"
-    keyspace, table = target.path.strip("/"), target.text("table")
+    keyspace, table = target.path.strip("/"), target[TABLE]
     # Besides the target's table, only accounts and permissions need replicas on other nodes.
     lacks_replicas = error.code == ErrorCode.UNAVAILABLE and not doing
     if lacks_replicas or "Unable to perform auth" in error.message:
@@ -192,7 +192,7 @@ def _explain(error: ServerError, target: Target, doing: str = "") -> NotReady:
         hint = "start the missing nodes: `nodetool status system_auth` lists them"
     elif cause == Cause.NO_QUORUM and doing:
         hint = f"start the missing nodes: `nodetool status {keyspace}` lists them"
-        if target.text("consistency").startswith("local_"):
+        if target[CONSISTENCY].startswith("local_"):
             hint += "; the keyspace must have replicas in this node's data center"
     elif cause == Cause.FORBIDDEN and table:
         hint = f"GRANT SELECT ON {keyspace}.{table} TO {target.login_user}"
@@ -218,7 +218,7 @@ def _read_name(text: str) -> str:
 
 
 def _check(target: Target) -> Iterator[InvalidInput]:
-    path, table = target.path.strip("/"), target.text("table")
+    path, table = target.path.strip("/"), target[TABLE]
     yield from security.check_credentials(target)
     keyspace, separator, rest = path.replace("/", ".").partition(".")
     if separator:
@@ -229,25 +229,28 @@ def _check(target: Target) -> Iterator[InvalidInput]:
     if table and not path:
         example = f"cassandra://HOST/KEYSPACE#table={table}"
         yield InvalidInput("#table= needs a keyspace", f"write it after the host, as in {example}")
-    if not table and "consistency" in dict(target.given):
+    if not table and target.has(CONSISTENCY):
         yield InvalidInput("#consistency= needs a table to read", "add #table=NAME")
     if target.query:
         yield InvalidInput("a cassandra: target has no parameters", "remove the text after the ?")
 
 
+TABLE = Option(
+    "table",
+    ValueKind("NAME", _read_name),
+    "a table of the keyspace that must exist and that the user may read",
+    "",
+)
+CONSISTENCY = Option(
+    "consistency",
+    # Cassandra's documentation writes the levels in capitals.
+    ValueKind(_LEVEL.shape, lambda text: _LEVEL.read(text.lower().replace("-", "_"))),
+    "the consistency level at which the table must be readable",
+    "local_one",
+)
 _OPTIONS = (
-    Option(
-        "table",
-        ValueKind("NAME", _read_name),
-        "a table of the keyspace that must exist and that the user may read",
-    ),
-    Option(
-        "consistency",
-        # Cassandra's documentation writes the levels in capitals.
-        ValueKind(_LEVEL.shape, lambda text: _LEVEL.read(text.lower().replace("-", "_"))),
-        "the consistency level at which the table must be readable",
-        "local_one",
-    ),
+    TABLE,
+    CONSISTENCY,
     *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     security.TLS,
@@ -284,7 +287,7 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        objects=("table",),
+        objects=(TABLE,),
         options=_OPTIONS,
         port=default_port("cassandra"),
         databases=True,

@@ -15,7 +15,10 @@ from service_precheck.net.http1 import Response, check_header
 from service_precheck.probe_steps.fetch import fetch
 from service_precheck.system.files import read_secret
 from service_precheck.targets.options import credentials
+from service_precheck.targets.options.security import TOKEN_FILE
 from service_precheck.targets.target import Target
+
+from .options import API_KEY_FILE, PREFIX
 
 # The most bytes of an ordinary reply, and of one with the state of the cluster.
 MAX_REPLY_BYTES = 65_536
@@ -48,7 +51,7 @@ class Client:
 
     def __init__(self, target: Target, attempt: Attempt) -> None:
         self._fetch = partial(fetch, target, attempt)
-        self._root = quote(f"/{target.text('prefix').strip('/')}").removesuffix("/")
+        self._root = quote(f"/{target[PREFIX].strip('/')}").removesuffix("/")
         self.login = _read_login(target)
         self.peer = ""
 
@@ -80,9 +83,9 @@ def _read_login(target: Target) -> tuple[tuple[str, str], ...]:
     """Return the header that logs in, or no header. Raises NotReady (`local`)."""
     if target.login_user:
         value = credentials.basic(target.login_user, credentials.password(target))
-    elif path := target.text("api-key-file"):
+    elif path := target[API_KEY_FILE]:
         value = f"ApiKey {read_secret(path)}"
-    elif path := target.text("token-file"):
+    elif path := target[TOKEN_FILE]:
         value = f"Bearer {read_secret(path)}"
     else:
         return ()

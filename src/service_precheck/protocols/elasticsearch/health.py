@@ -11,7 +11,7 @@ from service_precheck.core.text import counted
 from service_precheck.targets.target import Target
 
 from .client import MAX_STATE_BYTES, Client, Json, count, nested, quoted, text
-from .options import is_pattern
+from .options import INDEX, NODES, STATUS, WRITABLE, is_pattern
 
 # A cluster sets these two blocks on itself. The IDs come from the classes GatewayService and
 # NoMasterBlockService.
@@ -34,7 +34,7 @@ def check_state(target: Target, state: Json, name: str, peer: str) -> str:
         return ""
     shown = printable(closed[0], 80)
     # A search with a pattern skips closed indexes.
-    if target.flag("writable") or not is_pattern(name) or len(closed) == len(indexes):
+    if target[WRITABLE] or not is_pattern(name) or len(closed) == len(indexes):
         hint = f"open it with `POST /{shown}/_open`"
         raise blocked(Cause.NOT_READY, f"{peer}: index {shown} is closed", hint)
     if len(closed) == 1:
@@ -50,7 +50,7 @@ def write_indexes(target: Target, client: Client, name: str, state: Json) -> lis
     indexes = nested(state, "metadata", "indices")
     if not name or name in indexes or is_pattern(name):
         return list(indexes)
-    if not target.flag("writable"):
+    if not target[WRITABLE]:
         # A note is not worth another request, which needs another permission.
         return list(indexes) if len(indexes) == 1 else []
     if newest := _newest_of_stream(name, indexes):
@@ -105,7 +105,7 @@ def check_writes(target: Target, state: Json, name: str, written: list[str], pee
         if isinstance(levels, list) and "write" in levels:
             write_blocks.append(text(block_of_cluster, "description") or f"block {number}")
     seen = f"writes are blocked: {printable(', '.join(write_blocks), 200)}"
-    if not target.flag("writable"):
+    if not target[WRITABLE]:
         return seen if write_blocks else ""
     if write_blocks:
         raise blocked(Cause.READ_ONLY, f"{peer}: {seen}", hint)
@@ -116,7 +116,7 @@ def check_writes(target: Target, state: Json, name: str, written: list[str], pee
 
 def check_health(target: Target, health: Json, peer: str) -> str:
     """Check the status, the shards and the nodes of a cluster."""
-    indexes, min_nodes = target.texts("index"), int(target.number("nodes") or 0)
+    indexes, min_nodes = target[INDEX], target[NODES] or 0
     status = health.get("status")
     if status not in ("green", "yellow", "red"):
         hint = "check the port: this may be another service"
@@ -136,8 +136,8 @@ def check_health(target: Target, health: Json, peer: str) -> str:
         raise blocked(Cause.MISSING_OBJECT, f"{peer}: {subject} does not exist")
     size = f"{active} of {shards} shards active, {counted(nodes, 'node')}"
     seen = f"{peer}: {subject} is {status} ({size})"
-    if status == "red" or (status == "yellow" and target.text("status") == "green"):
-        required = "green" if target.text("status") == "green" else "yellow or green"
+    if status == "red" or (status == "yellow" and target[STATUS] == "green"):
+        required = "green" if target[STATUS] == "green" else "yellow or green"
         seen = f"{seen}; {required} is required"
         if starting:
             raise blocked(Cause.STARTING, seen)

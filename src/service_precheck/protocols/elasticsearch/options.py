@@ -8,34 +8,40 @@ from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, NUMBER, SECRET_PATH, TEXT, choice
 
+API_KEY_FILE = Option(
+    "api-key-file", SECRET_PATH, "a file that contains the encoded API key to log in with", ""
+)
+PREFIX = Option("prefix", TEXT, "the path under which a reverse proxy serves the API", "")
+STATUS = Option(
+    "status",
+    choice("yellow", "green"),
+    "yellow: all primary shards must be active; green: all replica shards must be active as well",
+    "yellow",
+)
+NODES = Option("nodes", NUMBER, "the minimum number of nodes in the cluster")
+INDEX = Option(
+    "index",
+    TEXT,
+    "an index, alias or pattern that must exist; it also limits #status= to the matching shards",
+    many=True,
+)
+WRITABLE = Option(
+    "writable",
+    FLAG,
+    "wait while a block prevents writes to the cluster, or to an index in #index=",
+    False,
+)
 OPTIONS = (
     *security.CREDENTIAL_OPTIONS,
-    Option("api-key-file", SECRET_PATH, "a file that contains the encoded API key to log in with"),
+    API_KEY_FILE,
     security.TOKEN_FILE,
     security.ON_AUTH_REFUSED,
     PROXY,
-    Option("prefix", TEXT, "the path under which a reverse proxy serves the API"),
-    Option(
-        "status",
-        choice("yellow", "green"),
-        "yellow: all primary shards must be active; green: all replica shards must be active as "
-        "well",
-        "yellow",
-    ),
-    Option("nodes", NUMBER, "the minimum number of nodes in the cluster"),
-    Option(
-        "index",
-        TEXT,
-        "an index, alias or pattern that must exist; it also limits #status= to the matching "
-        "shards",
-        many=True,
-    ),
-    Option(
-        "writable",
-        FLAG,
-        "wait while a block prevents writes to the cluster, or to an index in #index=",
-        False,
-    ),
+    PREFIX,
+    STATUS,
+    NODES,
+    INDEX,
+    WRITABLE,
     security.TLS,
     *security.TLS_OPTIONS,
 )
@@ -51,12 +57,12 @@ def check(target: Target) -> Iterator[InvalidInput]:
     yield from security.check_credentials(target)
     if ":" in target.login_user:
         yield security.COLON_IN_USER
-    logins = (target.login_user, target.text("token-file"), target.text("api-key-file"))
+    logins = (target.login_user, target[security.TOKEN_FILE], target[API_KEY_FILE])
     given_logins = [login for login in logins if login]
     if len(given_logins) > 1:
         advice = "keep only the user, #api-key-file= or #token-file="
         yield InvalidInput("the target has more than one kind of credentials", advice)
-    for name in target.texts("index"):
+    for name in target[INDEX]:
         if "," in name:
             names = name.replace(",", "#index=")
             yield InvalidInput("#index= takes one name", f"write #index={names}")

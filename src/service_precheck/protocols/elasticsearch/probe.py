@@ -24,17 +24,17 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.probe_steps.connections import try_tls_files
-from service_precheck.targets.options.security import wants_tls
+from service_precheck.targets.options.security import CERT, wants_tls
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import health
 from .client import MAX_STATE_BYTES, Client, ServerError, quoted
 from .errors import explain, lacks_privilege
-from .options import OPTIONS, check, is_pattern
+from .options import INDEX, NODES, OPTIONS, PREFIX, STATUS, WRITABLE, check, is_pattern
 
 _FIELDS = "blocks.global,metadata.indices.*.state,metadata.indices.*.settings.index.blocks"
 # These options need the privilege to monitor the cluster, which few applications have.
-_NEED_HEALTH = ("status", "nodes", "index", "writable")
+_NEED_HEALTH = (STATUS, NODES, INDEX, WRITABLE)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -46,18 +46,18 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     try:
         return ready(_check(target, client))
     except ServerError as error:
-        has_login = client.login or target.text("cert")
+        has_login = client.login or target.has(CERT)
         if has_login and lacks_privilege(error) and not any(map(target.is_set, _NEED_HEALTH)):
             return ready(f"{client.peer} accepts the login, but hides the cluster's health")
         raise explain(
-            error, logged_in=bool(client.login), has_prefix=target.is_set("prefix")
+            error, logged_in=bool(client.login), has_prefix=target.is_set(PREFIX)
         ) from error
 
 
 def _check(target: Target, client: Client) -> str:
     """Check the cluster, and return the text of the ready verdict. Raises ServerError, NotReady."""
-    indexes, notes = target.texts("index"), []
-    for name in indexes or ([""] if target.flag("writable") else []):
+    indexes, notes = target[INDEX], []
+    for name in indexes or ([""] if target[WRITABLE] else []):
         state = client.get(_state_path(name), MAX_STATE_BYTES)
         notes.append(health.check_state(target, state, name, client.peer))
         written = health.write_indexes(target, client, name, state)
@@ -112,7 +112,7 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        objects=("index",),
+        objects=(INDEX,),
         options=OPTIONS,
         port=default_port("elasticsearch"),
         check=check,

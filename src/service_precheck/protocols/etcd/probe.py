@@ -46,15 +46,18 @@ _ALARM_HINT = (
     "`etcdctl alarm list` shows which members raised it; "
     "for NOSPACE, free space in the database, then disarm the alarm"
 )
+MEMBER = Option(
+    "member",
+    FLAG,
+    "every host must serve clients and be a voting member of the same cluster",
+    False,
+)
+ALARMS = Option("alarms", FLAG, "wait while the cluster has an alarm (NOSPACE or CORRUPT)", False)
+KEY = Option("key", TEXT, "a key that must exist", "")
 _OPTIONS = (
-    Option(
-        "member",
-        FLAG,
-        "every host must serve clients and be a voting member of the same cluster",
-        False,
-    ),
-    Option("alarms", FLAG, "wait while the cluster has an alarm (NOSPACE or CORRUPT)", False),
-    Option("key", TEXT, "a key that must exist"),
+    MEMBER,
+    ALARMS,
+    KEY,
     *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     PROXY,
@@ -67,7 +70,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the hosts serves, or with `#member` all of them. Raises NotReady."""
     connections.try_tls_files(target, attempt, "h2")
     check_host = partial(_check_host, target)
-    if target.flag("member"):
+    if target[MEMBER]:
         found = hosts.every(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
         return _compare(found)
     _, seen = hosts.first(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
@@ -115,14 +118,14 @@ def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> tuple
             is_checked = client.log_in(user, credentials.password(target))
             details.append(accepted if is_checked else "has authentication disabled")
         proven = _read(target, client)
-        version, alarms = client.version_and_alarms(needs_alarms=target.flag("alarms"))
+        version, alarms = client.version_and_alarms(needs_alarms=target[ALARMS])
         channel.goodbye()
     if alarms:
         names = " and ".join(printable(alarm, 20) for alarm in sorted(alarms))
         details.append(f"reports the alarm {names}")
-        if target.flag("alarms"):
+        if target[ALARMS]:
             raise blocked(Cause.ALARM, f"{client.peer} {details[-1]}", _ALARM_HINT)
-    elif target.flag("alarms"):
+    elif target[ALARMS]:
         details.append("reports no alarm")
     release = f" (etcd {printable(version, 20)})" if version else ""
     return client, ", ".join((f"{client.peer} {proven}{release}", *details))
@@ -130,10 +133,10 @@ def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> tuple
 
 def _read(target: Target, client: Client) -> str:
     """Send a linearizable read, and return a description of the result. Raises NotReady."""
-    key = target.text("key")
+    key = target[KEY]
     shown = printable(key or _ANY_KEY, 100)
     # To compare the clusters of several hosts, the probe needs the IDs in a successful reply.
-    must_read = key or (target.flag("member") and len(target.hosts) > 1)
+    must_read = key or (target[MEMBER] and len(target.hosts) > 1)
     try:
         exists = client.has_key(key or _ANY_KEY)
     except StatusError as error:
@@ -165,7 +168,7 @@ def _hint(target: Target) -> str:
     silent = "a member accepts connections but does not reply until a majority of its cluster runs"
     if not security.wants_tls(target):
         return f"{silent}; if it requires TLS, add #tls"
-    if target.text("cert"):
+    if target[security.CERT]:
         return silent
     return f"{silent}; if it requires a client certificate, add #cert= and #cert-key="
 
@@ -178,7 +181,7 @@ def _check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput(
             "etcd has no databases or parameters", f"use #key={example} to check a key"
         )
-    if any(name != "h2" for name in target.texts("alpn")):
+    if any(name != "h2" for name in target[security.ALPN]):
         yield InvalidInput("etcd uses only HTTP/2 (h2)", "remove #alpn=")
 
 
@@ -212,7 +215,7 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        objects=("key",),
+        objects=(KEY,),
         options=_OPTIONS,
         port=default_port("etcd"),
         check=_check,

@@ -11,6 +11,8 @@ from service_precheck.net.grpc import Metadata
 from service_precheck.system.files import read_secret
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.security import (
+    ALPN,
+    METADATA_FILE,
     ON_AUTH_REFUSED,
     TOKEN_FILE,
     register_header_secrets,
@@ -44,25 +46,27 @@ def _read_authority(text: str) -> str:
     return text
 
 
+SERVICE = Option("service", TEXT, "check this service instead of the whole server", "")
+AUTHORITY = Option(
+    "authority",
+    ValueKind("HOST", _read_authority),
+    "the host name to send in requests (:authority), instead of the target's host and port",
+    "",
+)
+METADATA = Option(
+    "metadata",
+    ValueKind("NAME: VALUE", _read_metadata),
+    "a metadata entry to send",
+    many=True,
+    secret=True,
+)
 OPTIONS = (
-    Option("service", TEXT, "check this service instead of the whole server"),
-    Option(
-        "authority",
-        ValueKind("HOST", _read_authority),
-        "the host name to send in requests (:authority), instead of the target's host and port",
-    ),
-    Option(
-        "metadata",
-        ValueKind("NAME: VALUE", _read_metadata),
-        "a metadata entry to send",
-        many=True,
-        secret=True,
-    ),
-    Option(
-        "metadata-file",
-        ValueKind("NAME=PATH", _read_metadata_file),
-        "a metadata entry to send, with its value in a file",
-        many=True,
+    SERVICE,
+    AUTHORITY,
+    METADATA,
+    METADATA_FILE.replace(
+        kind=ValueKind("NAME=PATH", _read_metadata_file),
+        meaning="a metadata entry to send, with its value in a file",
     ),
     TOKEN_FILE,
     ON_AUTH_REFUSED,
@@ -72,8 +76,8 @@ OPTIONS = (
 
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. Their texts never show a metadata value."""
-    names = [text.partition("=")[0] for text in target.texts("metadata-file")]
-    for text in target.texts("metadata"):
+    names = [text.partition("=")[0] for text in target[METADATA_FILE]]
+    for text in target[METADATA]:
         name, colon, value = text.partition(":")
         names.append(name)
         error = _error(name, value.strip()) if colon else "the colon is missing"
@@ -82,10 +86,10 @@ def check(target: Target) -> Iterator[InvalidInput]:
             error = f"the value of {name} is missing"
         if error:
             yield InvalidInput(f"in #metadata=, {error}", "use #metadata=NAME: VALUE")
-    if target.text("token-file") and "authorization" in names:
+    if target[TOKEN_FILE] and "authorization" in names:
         advice = "keep either #token-file= or the metadata entry authorization"
         yield InvalidInput("the target has more than one kind of credentials", advice)
-    if target.scheme.option("alpn") and any(name != "h2" for name in target.texts("alpn")):
+    if target.scheme.has(ALPN) and any(name != "h2" for name in target[ALPN]):
         yield InvalidInput("gRPC uses only HTTP/2 (h2)", "remove #alpn=")
 
 
@@ -95,13 +99,13 @@ def metadata(target: Target) -> Metadata:
     Each call reads the files with secrets again, because they may have changed.
     """
     fields = []
-    for text in target.texts("metadata"):
+    for text in target[METADATA]:
         name, _, value = text.partition(":")
         fields.append((name, value.strip()))
-    for text in target.texts("metadata-file"):
+    for text in target[METADATA_FILE]:
         name, _, path = text.partition("=")
         fields.append((name, register_header_secrets(read_secret(path))))
-    if path := target.text("token-file"):
+    if path := target[TOKEN_FILE]:
         fields.append(("authorization", f"Bearer {read_secret(path)}"))
     for name, value in fields:
         if error := _error(name, value):

@@ -15,10 +15,10 @@ from service_precheck.net import grpc, protobuf
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import unproven
 from service_precheck.probe_steps.connections import connect, try_tls_files
-from service_precheck.targets.options.security import TLS_OPTIONS, wants_tls
+from service_precheck.targets.options.security import TLS, TLS_OPTIONS, wants_tls
 from service_precheck.targets.target import Form, Scheme, Target
 
-from .options import OPTIONS, check, metadata
+from .options import AUTHORITY, OPTIONS, SERVICE, check, metadata
 
 _CHECK = "/grpc.health.v1.Health/Check"
 # The number of the field `service` in HealthCheckRequest, and of the field `status` in
@@ -29,7 +29,7 @@ _STATES = ("UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN")
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the health service reports SERVING. Raises NotReady."""
-    return check_health(target, attempt, target.text("service"))
+    return check_health(target, attempt, target[SERVICE])
 
 
 def check_health(
@@ -46,7 +46,7 @@ def check_health(
     try_tls_files(target, attempt, "h2")
     fields = metadata(target)
     host, port = target.hosts[0]
-    authority = target.text("authority")
+    authority = target[AUTHORITY]
     with connect(target, attempt, alpn="h2") as connection:
         client = grpc.Client(connection, host, port, authority=authority, hint=_hint(target))
         try:
@@ -96,7 +96,7 @@ def _hint(target: Target) -> str:
     """Return the hint for a server that does not reply in HTTP/2."""
     if wants_tls(target):
         return ""
-    remedy = "use grpcs://" if target.scheme.option("tls") is None else "add #tls"
+    remedy = "use grpcs://" if not target.scheme.has(TLS) else "add #tls"
     return f"if the server requires TLS, {remedy}"
 
 

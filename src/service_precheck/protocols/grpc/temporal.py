@@ -95,7 +95,11 @@ SCHEMES = (
         causes=GRPC.causes,
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         looks_inside=lambda target: bool(target.path[1:]),
-        options=(*(row for row in options.OPTIONS if row.name != "service"), TLS, *TLS_OPTIONS),
+        options=(
+            *(row for row in options.OPTIONS if row is not options.SERVICE),
+            TLS,
+            *TLS_OPTIONS,
+        ),
         port=default_port("temporal"),
         check=check,
     ),

@@ -23,8 +23,9 @@ from service_precheck.targets.drivers import driver_urls
 from service_precheck.targets.drivers.demands import Demands, Tls, reject_contradictions, take
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY
+from service_precheck.targets.options.schema import TABLE
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
-from service_precheck.targets.values import TABLE, TEXT
+from service_precheck.targets.values import TEXT
 
 _PORT_HINT = "use the HTTP port (8123, or 8443 with #tls), not the native port (9000 or 9440)"
 _CA_FILES = ("ca_cert", "ca_certs", "sslrootcert")
@@ -41,12 +42,12 @@ _CAUSES = {
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the login, the database, the tables and the query work. Raises NotReady."""
     connections.try_tls_files(target, attempt, "http/1.1")
-    for table in target.texts("table"):
+    for table in target[TABLE]:
         name = table.replace("\\", "\\\\").replace("`", "\\`").replace(".", "`.`", 1)
         _query(target, attempt, f"SELECT 1 FROM `{name}` LIMIT 0")  # noqa: S608 quoted above
     # A query with a wrong name in it does not prove that its rows are gone.
     with amending(Cause.MISSING_OBJECT, inconclusive=True):
-        peer, row = _query(target, attempt, target.text("query") or "SELECT 1")
+        peer, row = _query(target, attempt, target[QUERY] or "SELECT 1")
     sql.check_row(peer, tuple(None if value is None else str(value) for value in row) or None)
     database = printable(percent_decoded(target.path[1:]))
     in_database = f" in the database {database}" if database else ""
@@ -140,6 +141,7 @@ def check(target: Target) -> Iterable[InvalidInput]:
     return security.check_credentials(target, user_alone=True, password_alone=True)
 
 
+QUERY = Option("query", TEXT, "a query that must return a row, but not only NULL, false or 0", "")
 SCHEMES = (
     Scheme(
         "clickhouse",
@@ -153,8 +155,8 @@ SCHEMES = (
         causes=(*dict.fromkeys(_CAUSES.values()), Cause.AUTH_REQUIRED, Cause.NOT_READY),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=(
-            Option("table", TABLE, "a table that the user can read: [DATABASE.]NAME", many=True),
-            Option("query", TEXT, "a query that must return a row, but not only NULL, false or 0"),
+            TABLE.replace(meaning="a table that the user can read: [DATABASE.]NAME"),
+            QUERY,
             *security.CREDENTIAL_OPTIONS,
             security.ON_AUTH_REFUSED,
             PROXY,
@@ -165,6 +167,6 @@ SCHEMES = (
         check=check,
         databases=True,
         token_as_user=False,
-        objects=("table", "query"),
+        objects=(TABLE, QUERY),
     ),
 )

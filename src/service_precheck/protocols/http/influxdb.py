@@ -22,10 +22,11 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.targets.options import security
 from service_precheck.targets.options.proxies import PROXY
-from service_precheck.targets.target import Form, Scheme, Target
+from service_precheck.targets.target import Form, Given, Scheme, Target
 
 from . import options
 from . import probe as http
+from .options import CONTAINS, JSON, STATUS
 
 _HTTP, _HTTPS = http.SCHEMES
 _DATABASES = "q=SHOW+DATABASES"
@@ -35,44 +36,42 @@ _REDIRECT = "use the address of InfluxDB itself; if the redirect leads to https:
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if InfluxDB has started, reports no problem, and has the target's database."""
     try:
-        started = _get(target, attempt, "/ping", ("status", (204, 204)))
+        started = _get(target, attempt, "/ping", STATUS.given(((204, 204),)))
         ignores_token = True
     except NotReady as error:
         if error.verdict.cause != Cause.UNEXPECTED_STATUS:
             raise
         # InfluxDB 3 returns its version in JSON.
-        started = _get(target, attempt, "/ping", ("json", "version"))
+        started = _get(target, attempt, "/ping", JSON.given(("version",)))
         ignores_token = False
     # InfluxDB 1.7 and earlier do not have this endpoint.
-    _get(target, attempt, "/health", ("status", (200, 299)), ("status", (404, 404)))
+    _get(target, attempt, "/health", STATUS.given(((200, 299), (404, 404))))
     if database := percent_decoded(target.path[1:]):
         seen = f"InfluxDB lists no database {printable(database)}"
         hint = "create it, or grant the user access to it"
         with amending(Cause.UNEXPECTED_BODY, cause=Cause.MISSING_OBJECT, seen=seen, hint=hint):
-            _get(target, attempt, "/query", ("contains", f'["{database}"]'), query=_DATABASES)
+            _get(target, attempt, "/query", CONTAINS.given((f'["{database}"]',)), query=_DATABASES)
         return ready(f"{started.seen}, and the database {printable(database)} exists")
     if target.login_user:
-        _get(target, attempt, "/query", ("json", "results"), query=_DATABASES)
+        _get(target, attempt, "/query", JSON.given(("results",)), query=_DATABASES)
         return ready(f"{started.seen}, and the user can send queries")
-    if ignores_token and target.text("token-file"):
+    if ignores_token and target[security.TOKEN_FILE]:
         # The query cannot check it, because InfluxDB 2 accepts no bearer token there.
         return ready(f"{started.seen} (token not checked)")
     return started
 
 
-def _get(
-    target: Target, attempt: Attempt, path: str, *expected: tuple[str, object], query: str = ""
-) -> Verdict:
-    http_target = _endpoint(target, path, *expected, query=query)
+def _get(target: Target, attempt: Attempt, path: str, expected: Given, query: str = "") -> Verdict:
+    http_target = _endpoint(target, path, expected, query=query)
     spec = options.Spec(http_target)
     spec.tls_hint, spec.plaintext_hint = "add #tls", "remove #tls and the other TLS options"
     with amending(Cause.REDIRECT, hint=_REDIRECT):
         return http.check_endpoint(http_target, spec, attempt)
 
 
-def _endpoint(target: Target, path: str, *expected: tuple[str, object], query: str = "") -> Target:
+def _endpoint(target: Target, path: str, expected: Given = (), query: str = "") -> Target:
     """Return an endpoint of InfluxDB as an `http:` or `https:` target."""
-    given = (*(pair for pair in target.given if pair[0] != "tls"), *expected)
+    given = target.without(security.TLS).given + expected
     scheme = _HTTPS if security.wants_tls(target) else _HTTP
     return target.replace(scheme=scheme, path=path, query=query, given=given)
 

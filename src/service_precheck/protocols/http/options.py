@@ -3,7 +3,6 @@
 import re
 from collections.abc import Iterator
 from enum import StrEnum
-from typing import cast
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, blocked, invalid
@@ -12,7 +11,7 @@ from service_precheck.net import http1
 from service_precheck.net.http1 import Location
 from service_precheck.system.files import MAX_SECRET_BYTES, read_bytes, read_secret
 from service_precheck.targets.options import credentials, security
-from service_precheck.targets.options.json_option import JSON
+from service_precheck.targets.options.json_option import JSON_RULE
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import (
     MAX_UNMASKED_LENGTH,
@@ -21,14 +20,7 @@ from service_precheck.targets.target import (
     enclosed,
     query_secrets,
 )
-from service_precheck.targets.values import (
-    PATH,
-    SECRET_PATH,
-    TEXT,
-    ValueKind,
-    choice,
-    read_secret_path,
-)
+from service_precheck.targets.values import SECRET_PATH, TEXT, ValueKind, choice, read_secret_path
 
 # The names of other methods are case-sensitive.
 _METHODS = frozenset(("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"))
@@ -122,65 +114,73 @@ def _read_pattern(text: str) -> str:
     return text
 
 
+STATUS = Option(
+    "status",
+    ValueKind("200|2xx|300-399", _read_status, _write_status),
+    "the expected statuses and ranges of statuses, such as 200|404",
+    ((200, 299),),
+    many=True,
+)
+METHOD = Option("method", ValueKind("METHOD", _read_method), "the request method", "GET")
+BODY = Option("body", TEXT, "the body to send, with a method such as POST", "", secret=True)
+BODY_FILE = Option("body-file", SECRET_PATH, "a file with the body to send (at most 64 KiB)", "")
+HEADER = Option(
+    "header",
+    ValueKind("NAME: VALUE", _read_header),
+    "a header to send; it replaces the default header of the same name",
+    many=True,
+    secret=True,
+)
+CONTAINS = Option(
+    "contains", TEXT, "text that the first 64 KiB of the response body must contain", many=True
+)
+MATCHES = Option(
+    "matches",
+    ValueKind("REGEX", _read_pattern),
+    "a regular expression that must match somewhere in the first 64 KiB of the response body",
+    many=True,
+)
+EXPECT_HEADER = Option(
+    "expect-header",
+    ValueKind("NAME: VALUE", _read_expected_header),
+    "a header that the response must have; without a value, it only has to exist",
+    many=True,
+)
+JSON = Option(
+    "json",
+    JSON_RULE,
+    "a field of the JSON response and its value, such as status:UP or count:>0; "
+    "without a value, the field only has to exist",
+    many=True,
+)
+REDIRECTS = Option(
+    "redirects",
+    choice(*map(str, Redirects)),
+    "which redirects to follow (at most ten); credentials go only to the target's own origin",
+    Redirects.SAME_ORIGIN.value,
+)
 # The options that check the body of the response.
-BODY_CHECKS = ("contains", "matches", "json")
+BODY_CHECKS = (CONTAINS, MATCHES, JSON)
 OPTIONS = (
-    Option(
-        "status",
-        ValueKind("200|2xx|300-399", _read_status, _write_status),
-        "the expected statuses and ranges of statuses, such as 200|404",
-        ((200, 299),),
-        many=True,
-    ),
-    Option("method", ValueKind("METHOD", _read_method), "the request method", "GET"),
-    Option("body", TEXT, "the body to send, with a method such as POST", secret=True),
-    Option("body-file", SECRET_PATH, "a file with the body to send (at most 64 KiB)"),
-    Option(
-        "header",
-        ValueKind("NAME: VALUE", _read_header),
-        "a header to send; it replaces the default header of the same name",
-        many=True,
-        secret=True,
-    ),
-    Option(
-        "header-file",
-        ValueKind("NAME=PATH", _read_header_file),
-        "a header to send, with its value read from a file",
-        many=True,
+    STATUS,
+    METHOD,
+    BODY,
+    BODY_FILE,
+    HEADER,
+    security.HEADER_FILE.replace(
+        kind=ValueKind("NAME=PATH", _read_header_file),
+        meaning="a header to send, with its value read from a file",
     ),
     *security.CREDENTIAL_OPTIONS,
     security.TOKEN_FILE,
     security.ON_AUTH_REFUSED,
-    Option(
-        "contains", TEXT, "text that the first 64 KiB of the response body must contain", many=True
-    ),
-    Option(
-        "matches",
-        ValueKind("REGEX", _read_pattern),
-        "a regular expression that must match somewhere in the first 64 KiB of the response body",
-        many=True,
-    ),
-    Option(
-        "expect-header",
-        ValueKind("NAME: VALUE", _read_expected_header),
-        "a header that the response must have; without a value, it only has to exist",
-        many=True,
-    ),
-    Option(
-        "json",
-        JSON,
-        "a field of the JSON response and its value, such as status:UP or count:>0; "
-        "without a value, the field only has to exist",
-        many=True,
-    ),
-    Option(
-        "redirects",
-        choice(*map(str, Redirects)),
-        "which redirects to follow (at most ten); credentials go only to the target's own origin",
-        Redirects.SAME_ORIGIN.value,
-    ),
+    CONTAINS,
+    MATCHES,
+    EXPECT_HEADER,
+    JSON,
+    REDIRECTS,
     PROXY,
-    Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
+    security.UNIX_SOCKET,
 )
 
 
@@ -195,12 +195,12 @@ class Spec:
         assert target.port is not None
         query = f"?{target.query}" if target.query else ""
         self.location = Location(target.scheme.name, target.host, target.port, target.path + query)
-        self.statuses = cast("tuple[tuple[int, int], ...]", target.values("status"))
-        self.contains = target.texts("contains")
-        self.matches = target.texts("matches")
-        self.json = target.texts("json")
-        self.headers = target.texts("expect-header")
-        self.redirects = Redirects(target.text("redirects"))
+        self.statuses = target[STATUS]
+        self.contains = target[CONTAINS]
+        self.matches = target[MATCHES]
+        self.json = target[JSON]
+        self.headers = target[EXPECT_HEADER]
+        self.redirects = Redirects(target[REDIRECTS])
 
     def expects(self, status: int) -> bool:
         """Return True if the target accepts a response with this status."""
@@ -218,13 +218,13 @@ def extra_headers(target: Target) -> list[tuple[str, str]]:
     Each call reads the files with secrets again, because they may have changed.
     """
     headers: list[tuple[str, str]] = []
-    for text in target.texts("header"):
+    for text in target[HEADER]:
         name, _, value = text.partition(":")
         headers.append((name, value.strip()))
-    for text in target.texts("header-file"):
+    for text in target[security.HEADER_FILE]:
         name, _, path = text.partition("=")
         headers.append((name, _register_header_secrets(name, read_secret(path))))
-    if path := target.text("token-file"):
+    if path := target[security.TOKEN_FILE]:
         headers.append(("Authorization", f"Bearer {read_secret(path)}"))
     if user := target.login_user:
         headers.append(("Authorization", credentials.basic(user, credentials.password(target))))
@@ -236,8 +236,8 @@ def extra_headers(target: Target) -> list[tuple[str, str]]:
 
 def read_body(target: Target) -> bytes:
     """Return the body of the request, and mask the values in it. Raises NotReady (`local`)."""
-    path = target.text("body-file")
-    body = read_bytes(path, MAX_SECRET_BYTES) if path else target.text("body").encode()
+    path = target[BODY_FILE]
+    body = read_bytes(path, MAX_SECRET_BYTES) if path else target[BODY].encode()
     text = body.decode("utf-8", "replace")
     for value in (*query_secrets("&".join((text, *text.split())), ()), *enclosed(text)):
         keep_secret(value)
@@ -248,12 +248,12 @@ def read_body(target: Target) -> bytes:
 
 
 def _check_body(target: Target) -> Iterator[InvalidInput]:
-    method = target.text("method")
-    if target.text("body") and target.text("body-file"):
+    method = target[METHOD]
+    if target[BODY] and target[BODY_FILE]:
         yield InvalidInput("the target has #body= and #body-file=", "keep one of them")
-    elif re.fullmatch(r"@[\w./-]+", target.text("body")):
+    elif re.fullmatch(r"@[\w./-]+", target[BODY]):
         yield InvalidInput("#body= does not read a file after @", "write #body-file=PATH")
-    elif (target.text("body") or target.text("body-file")) and method in ("GET", "HEAD"):
+    elif (target[BODY] or target[BODY_FILE]) and method in ("GET", "HEAD"):
         advice = "write #contains=TEXT to check the response, or #method=POST to send a body"
         yield InvalidInput(f"a {method} request has no body", advice)
 
@@ -265,8 +265,8 @@ def check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput(f"the path ends with {last!r}", f"remove it, or write %{ord(last):02X}")
         return
     yield from _check_body(target)
-    names = [text.partition("=")[0].lower() for text in target.texts("header-file")]
-    for text in target.texts("header"):
+    names = [text.partition("=")[0].lower() for text in target[security.HEADER_FILE]]
+    for text in target[HEADER]:
         name, colon, value = text.partition(":")
         names.append(name.lower())
         error = http1.check_header(name, value) if colon else "the colon is missing"
@@ -279,16 +279,16 @@ def check(target: Target) -> Iterator[InvalidInput]:
     yield from security.check_credentials(target, user_alone=True)
     if ":" in user:
         yield security.COLON_IN_USER
-    logins = [bool(user), bool(target.text("token-file")), "authorization" in names]
+    logins = [bool(user), bool(target[security.TOKEN_FILE]), "authorization" in names]
     if sum(logins) > 1:
         advice = "keep only the user, the token or the Authorization header"
         yield InvalidInput("the target has more than one kind of credentials", advice)
-    if target.text("unix-socket") and target.text("proxy"):
+    if target[security.UNIX_SOCKET] and target[PROXY]:
         yield InvalidInput("#proxy= does not work with #unix-socket=", "remove one of them")
-    if target.text("unix-socket") and target.text("redirects") == Redirects.ANY:
+    if target[security.UNIX_SOCKET] and target[REDIRECTS] == Redirects.ANY:
         yield InvalidInput("#redirects=any does not work with #unix-socket=", "remove one of them")
-    if target.text("method") == "HEAD" and any(map(target.texts, BODY_CHECKS)):
+    if target[METHOD] == "HEAD" and any(map(target.has, BODY_CHECKS)):
         problem = "#contains=, #matches= and #json= need a body, which HEAD does not return"
         yield InvalidInput(problem, "remove #method=HEAD")
-    if target.scheme.name == "https" and any(name != "http/1.1" for name in target.texts("alpn")):
+    if target.scheme.name == "https" and any(name != "http/1.1" for name in target[security.ALPN]):
         yield InvalidInput("https:// uses only HTTP/1.1", "remove #alpn=")

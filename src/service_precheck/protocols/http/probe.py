@@ -25,13 +25,16 @@ from service_precheck.net.tls_settings import Settings
 from service_precheck.probe_steps import connections
 from service_precheck.probe_steps.connections import connect_socket, tls_settings, try_tls_files
 from service_precheck.system import clock
-from service_precheck.targets.options.security import TLS_OPTIONS
+from service_precheck.targets.options.proxies import PROXY
+from service_precheck.targets.options.security import TLS_OPTIONS, UNIX_SOCKET
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import responses
 from .headers import check_header
 from .options import (
     BODY_CHECKS,
+    EXPECT_HEADER,
+    METHOD,
     OPTIONS,
     Redirects,
     Spec,
@@ -60,7 +63,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 def check_endpoint(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
     """Check `spec`, with the credentials and the TLS options of `target`. Raises NotReady."""
     try_tls_files(target, attempt, "http/1.1")
-    location, method = spec.location, target.text("method")
+    location, method = spec.location, target[METHOD]
     headers, body = extra_headers(target), read_body(target)
     trusted = True
     visited: set[tuple[str, Location]] = set()
@@ -97,9 +100,9 @@ def check_endpoint(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
 
 
 def _connect(target: Target, attempt: Attempt, location: Location, trusted: bool) -> Stream:
-    if path := target.text("unix-socket"):
+    if path := target[UNIX_SOCKET]:
         return connect_socket(target, path, attempt)
-    proxy, host, port = target.text("proxy"), location.host, location.port
+    proxy, host, port = target[PROXY], location.host, location.port
     return connections.connect_by_proxy(
         proxy, host, port, attempt, scheme=location.scheme, listed=not trusted
     )
@@ -203,7 +206,7 @@ _HTTP = Scheme(
     not_proves="that the services behind the endpoint work, unless the endpoint checks them",
     example="http://api.shop.svc/healthz#json=status:UP",
     gone=(*NOBODY, Cause.MISSING_OBJECT, Cause.UNEXPECTED_BODY),
-    looks_inside=lambda target: any(map(target.values, (*BODY_CHECKS, "expect-header"))),
+    looks_inside=lambda target: any(map(target.has, (*BODY_CHECKS, EXPECT_HEADER))),
     options=OPTIONS,
     port=default_port("http"),
     check=check,

@@ -19,13 +19,13 @@ from service_precheck.probe_steps import hosts
 from service_precheck.probe_steps.connections import connect
 from service_precheck.system.files import read_secret
 from service_precheck.targets.options import credentials
-from service_precheck.targets.options.security import wants_tls
+from service_precheck.targets.options.security import SERVER_NAME, TOKEN_FILE, wants_tls
 from service_precheck.targets.target import Target
 
 from . import messages
 from .client import Client
 from .messages import Api, ErrorCode
-from .options import BEARER, MECHANISMS, Spec
+from .options import BEARER, EXTENSION, MECHANISMS, TOKEN_URL, Spec
 
 
 class Connector:
@@ -40,9 +40,9 @@ class Connector:
         self._target = target
         self._spec = spec
         self._tls = wants_tls(target)
-        path = target.text("token-file")
+        path = target[TOKEN_FILE]
         self._secret = read_secret(path).strip() if path else credentials.password(target)
-        if target.text("token-url"):
+        if target[TOKEN_URL]:
             from .oauth import access_token  # noqa: PLC0415 loads h11
 
             self._secret = access_token(target, attempt, (spec.user, self._secret))
@@ -72,8 +72,7 @@ class Connector:
         if not first:
             # #server-name= applies only to the target's own hosts. The certificate of any other
             # broker must contain the name that this broker advertises.
-            options = tuple(option for option in target.given if option[0] != "server-name")
-            target, listed_by = target.replace(given=options), f"broker {host_port(*self.address)}"
+            target, listed_by = target.without(SERVER_NAME), f"broker {host_port(*self.address)}"
         while True:
             with ExitStack() as cleanup:
                 stream = connect(target, attempt, host, port, tls=self._tls, listed_by=listed_by)
@@ -124,7 +123,7 @@ class Connector:
         self.mechanism = self.mechanism or MECHANISMS[0]
         send = partial(_authenticate, client, self._refusal_hint(accepted))
         if self.mechanism == BEARER:
-            parts = ("n,,", "auth=Bearer " + self._secret, *self._target.texts("extension"), "\x01")
+            parts = ("n,,", "auth=Bearer " + self._secret, *self._target[EXTENSION], "\x01")
             if send("\x01".join(parts).encode()):
                 # Any reply is a refusal. Its error follows our acknowledgement (RFC 7628 section
                 # 3.2.3).

@@ -6,17 +6,20 @@ from dataclasses import dataclass
 from urllib.parse import quote_plus, urlencode
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, invalid
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.net import http1, json
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.location import follow
 from service_precheck.net.tls_settings import Settings
 from service_precheck.probe_steps import connections
 from service_precheck.system import clock
 from service_precheck.system.files import MAX_SECRET_BYTES
 from service_precheck.targets.options import credentials
+from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Target
+
+from .options import AUDIENCE, SCOPE, TOKEN_CA, TOKEN_URL
+from .token_url import endpoint
 
 DEFAULT_LIFETIME_SECONDS = 300
 RENEW_AFTER = 0.8  # of a token's lifetime, as in Kafka's Java client
@@ -39,14 +42,6 @@ class Token:
     expiry: float
 
 
-def endpoint(text: str) -> http1.Location:
-    """Return the parts of a token endpoint's URL, and mask its parameters. Raises UsageError."""
-    if "@" in text or not (url := follow(http1.Location("", "", 0, ""), text)):
-        raise invalid("the URL is not valid")
-    keep_secret(text.partition("=")[2])
-    return url
-
-
 def access_token(target: Target, attempt: Attempt, client: tuple[str, str]) -> str:
     """Return the cached token for a client's ID and secret, or a new one. Raises NotReady."""
     basic = credentials.basic(*map(quote_plus, client))
@@ -65,21 +60,21 @@ def access_token(target: Target, attempt: Attempt, client: tuple[str, str]) -> s
 
 def _request(target: Target, attempt: Attempt, authorization: str) -> Token:
     """Get a new token. `authorization` is the header Authorization. Raises NotReady."""
-    url = endpoint(target.text("token-url"))
-    scope, audience = " ".join(target.texts("scope")), target.text("audience")
+    url = endpoint(target[TOKEN_URL])
+    scope, audience = " ".join(target[SCOPE]), target[AUDIENCE]
     form = {"grant_type": "client_credentials", "scope": scope, "audience": audience}
     body = urlencode({name: value for name, value in form.items() if value}).encode()
     headers = [*url.headers, ("Authorization", authorization), ("Content-Type", _FORM_TYPE)]
     # This connection must not count as a sign that a broker exists.
     attempt = copy(attempt)
     attempt.started, attempt.accepted = clock.monotonic(), []
-    proxy = target.text("proxy")
+    proxy = target[PROXY]
     try:
         with connections.connect_by_proxy(
             proxy, url.host, url.port, attempt, scheme=url.scheme
         ) as stream:
             if url.scheme == "https":
-                stream.upgrade(Settings(ca=target.text("token-ca")), url.host)
+                stream.upgrade(Settings(ca=target[TOKEN_CA]), url.host)
             value, lifetime = _read(http1.request(stream, "POST", url.path, headers, body=body))
     except NotReady as error:
         verdict = error.verdict

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.targets.options import proxies, security
+from service_precheck.targets.options.readiness import BROKERS
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import NUMBER, PATH, TEXT, ValueKind, choice
 
@@ -23,50 +24,49 @@ def _read_topic(text: str) -> str:
 
 
 def _read_url(text: str) -> str:
-    from .oauth import endpoint  # noqa: PLC0415 loads h11
+    from .token_url import endpoint  # noqa: PLC0415 loads h11
 
     endpoint(text)
     return text
 
 
+SCOPE = Option("scope", TEXT, "a scope to request the token for", many=True)
+AUDIENCE = Option("audience", TEXT, "the audience to request the token for", "")
+TOKEN_CA = Option("token-ca", PATH, "a file of CA certificates for the token endpoint", "")
 _FOR_ENDPOINT = (
-    Option("scope", TEXT, "a scope to request the token for", many=True),
-    Option("audience", TEXT, "the audience to request the token for"),
-    Option("token-ca", PATH, "a file of CA certificates for the token endpoint"),
-    proxies.PROXY._replace(meaning="a proxy for the token endpoint, but not for the brokers"),
+    SCOPE,
+    AUDIENCE,
+    TOKEN_CA,
+    proxies.PROXY.replace(meaning="a proxy for the token endpoint, but not for the brokers"),
+)
+TOPIC = Option("topic", ValueKind("TOPIC", _read_topic), "a topic that must exist", many=True)
+PARTITIONS = Option("partitions", NUMBER, "the minimum number of partitions of each topic")
+MIN_ISR = Option(
+    "min-isr", NUMBER, "the minimum number of in-sync replicas of each partition that must answer"
+)
+TOKEN_URL = Option(
+    "token-url",
+    ValueKind("https://HOST/PATH", _read_url),
+    "the OAuth endpoint from which the gate requests a token",
+    "",
+    secret=True,
+)
+EXTENSION = Option(
+    "extension", ValueKind("NAME=VALUE", str), "a SASL extension to send with the token", many=True
 )
 OPTIONS = (
-    Option("topic", ValueKind("TOPIC", _read_topic), "a topic that must exist", many=True),
-    Option("partitions", NUMBER, "the minimum number of partitions of each topic"),
-    Option(
-        "min-isr",
-        NUMBER,
-        "the minimum number of in-sync replicas of each partition that must answer",
-    ),
-    Option(
-        "brokers",
-        NUMBER,
-        "the minimum number of brokers that must answer at their advertised addresses",
-    ),
+    TOPIC,
+    PARTITIONS,
+    MIN_ISR,
+    BROKERS,
     *security.CREDENTIAL_OPTIONS,
     security.TOKEN_FILE,
-    Option(
-        "token-url",
-        ValueKind("https://HOST/PATH", _read_url),
-        "the OAuth endpoint from which the gate requests a token",
-        secret=True,
-    ),
+    TOKEN_URL,
     *_FOR_ENDPOINT,
-    Option(
-        "extension",
-        ValueKind("NAME=VALUE", str),
-        "a SASL extension to send with the token",
-        many=True,
-    ),
-    Option(
-        "mechanism",
-        choice(*MECHANISMS, BEARER),
-        "the login mechanism (default: the strongest that the broker accepts)",
+    EXTENSION,
+    security.MECHANISM.replace(
+        kind=choice(*MECHANISMS, BEARER),
+        meaning="the login mechanism (default: the strongest that the broker accepts)",
     ),
     security.ON_AUTH_REFUSED,
     security.TLS,
@@ -78,14 +78,14 @@ class Spec:
     """The requirements of a `kafka:` target. The numbers are minimums, or 0 where it sets none."""
 
     def __init__(self, target: Target) -> None:
-        self.topics = target.texts("topic")
-        self.partitions = int(target.number("partitions") or 0)
-        self.min_isr = int(target.number("min-isr") or 0)
-        self.brokers = int(target.number("brokers") or 0)
+        self.topics = target[TOPIC]
+        self.partitions = target[PARTITIONS] or 0
+        self.min_isr = target[MIN_ISR] or 0
+        self.brokers = target[BROKERS] or 0
         self.user = target.login_user
-        has_token = target.text("token-file") or target.text("token-url")
+        has_token = target[security.TOKEN_FILE] or target[TOKEN_URL]
         # Empty if the gate may choose.
-        self.mechanism = BEARER if has_token else target.text("mechanism")
+        self.mechanism = BEARER if has_token else target[security.MECHANISM]
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
@@ -101,29 +101,33 @@ def check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput("a kafka: target has no path", f"use #topic={target.path.strip('/')}")
     if spec.mechanism in MECHANISMS and not spec.user:
         yield InvalidInput("#mechanism= needs a user", "add #user=NAME")
-    for name in ("partitions", "min-isr"):
-        if target.number(name) and not spec.topics:
-            yield InvalidInput(f"#{name}= needs a topic", "add #topic=NAME")
+    for option in (PARTITIONS, MIN_ISR):
+        if target[option] and not spec.topics:
+            yield InvalidInput(f"#{option.name}= needs a topic", "add #topic=NAME")
     for name in spec.topics:
         if spec.topics.count(name) > 1:
             yield InvalidInput(f"#topic={name} is repeated", "remove the copy")
 
 
 def _check_token(target: Target, spec: Spec) -> Iterator[InvalidInput]:
-    file, url, mechanism = map(target.text, ("token-file", "token-url", "mechanism"))
-    if not all(map(_EXTENSION.fullmatch, target.texts("extension"))):
+    file, url, mechanism = (
+        target[security.TOKEN_FILE],
+        target[TOKEN_URL],
+        target[security.MECHANISM],
+    )
+    if not all(map(_EXTENSION.fullmatch, target[EXTENSION])):
         yield InvalidInput(
             "#extension= is not valid (RFC 7628)", "write one like #extension=logicalCluster=lkc-1"
         )
-    if any(re.search(r", ?[A-Za-z]+=", text) for text in target.texts("extension")):
+    if any(re.search(r", ?[A-Za-z]+=", text) for text in target[EXTENSION]):
         yield InvalidInput(
             "#extension= takes one extension", "write #extension=NAME=VALUE for each"
         )
-    for option in _FOR_ENDPOINT:
-        if target.option(option.name) and not url:
-            yield InvalidInput(f"#{option.name}= needs a token endpoint", "add #token-url=URL")
+    for row in _FOR_ENDPOINT:
+        if target[row] and not url:
+            yield InvalidInput(f"#{row.name}= needs a token endpoint", "add #token-url=URL")
     if not (file or url):
-        if mechanism == BEARER or target.texts("extension"):
+        if mechanism == BEARER or target[EXTENSION]:
             yield InvalidInput(
                 f"{BEARER} and #extension= need a token", "add #token-file=PATH or #token-url=URL"
             )

@@ -25,6 +25,7 @@ from service_precheck.net.addresses import host_port, is_address, is_name
 from service_precheck.net.attempt import Attempt
 from service_precheck.probe_steps.connections import try_tls_files
 from service_precheck.system import clock
+from service_precheck.targets.options.readiness import BROKERS
 from service_precheck.targets.options.security import NO_LOGIN
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
@@ -42,7 +43,7 @@ from .cluster import (
 )
 from .login import Connector
 from .messages import Api, Broker
-from .options import BEARER, MECHANISMS, OPTIONS, Spec, check
+from .options import BEARER, MECHANISMS, OPTIONS, TOPIC, Spec, check
 
 # If other brokers could be checked instead, a broker gets at most a third of the remaining time.
 _MAX_TIME_SHARES = 3
@@ -255,9 +256,9 @@ SCHEMES = (
             Cause.UNEXPECTED_STATUS,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        objects=("topic",),
+        objects=(TOPIC,),
         options=OPTIONS,
-        needs_login=("brokers",),
+        needs_login=(BROKERS,),
         port=default_port("kafka"),
         check=check,
         common_name=True,

@@ -10,7 +10,7 @@ from service_precheck.kubernetes.objects import Json, part
 from service_precheck.kubernetes.rules import condition
 from service_precheck.kubernetes.status import MAX_REASON_LENGTH, contents, options_for
 from service_precheck.net.json_rules import JsonRule, shown
-from service_precheck.targets.options.json_option import JSON
+from service_precheck.targets.options.json_option import JSON_RULE
 
 
 def read_condition(text: str) -> str:
@@ -26,10 +26,10 @@ def read_condition(text: str) -> str:
     return text
 
 
-def read_path(text: str) -> object:
+def read_path(text: str) -> str:
     """Return the value of the option `jsonpath` if it is valid. Raises UsageError."""
     if ".conditions[?(" not in text:
-        return JSON.read(text)
+        return JSON_RULE.read(text)
     # A condition says nothing about its other fields, such as the reason.
     status = r"""type *== *['"]?([\w./-]+)['"]?\)\]\.status(?:.*[=:]['"]?(False|Unknown))?"""
     found = re.search(status, text)

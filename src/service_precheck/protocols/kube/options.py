@@ -11,10 +11,12 @@ from service_precheck.kubernetes.locate import own_namespace
 from service_precheck.kubernetes.rules import has_rule
 from service_precheck.kubernetes.selector import check_selector
 from service_precheck.targets import values
-from service_precheck.targets.options.json_option import JSON
+from service_precheck.targets.options.json_option import JSON_RULE
+from service_precheck.targets.options.kube import ALL, ALL_NAMESPACES, SELECTOR
 from service_precheck.targets.options.proxies import PROXY
+from service_precheck.targets.options.readiness import ABSENT, MIN
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, choice
+from service_precheck.targets.values import FLAG, PATH, TEXT, choice
 
 from .fields import read_condition, read_path
 from .paths import read_names
@@ -38,54 +40,57 @@ NODE_NAME_HINT = (
     "env: [{name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}]"
 )
 
+CONDITION = Option(
+    "condition",
+    values.ValueKind("NAME:STATUS", read_condition),
+    "a condition that the object must have, such as Ready or Ready:False",
+    many=True,
+)
+JSONPATH = Option(
+    "jsonpath",
+    values.ValueKind(JSON_RULE.shape, read_path),
+    "a field and its value, such as .status.phase:Running or .status.replicas:>1; "
+    "without a value, the field only has to exist",
+    many=True,
+)
+EXISTS = Option("exists", FLAG, "ready as soon as the object exists", False)
+KEY = Option("key", TEXT, "a key that the configmap or secret must have", many=True)
+SAME_NODE = Option(
+    "same-node", FLAG, "check only the pods on the node where the gate runs ($NODE_NAME)", False
+)
+FAILED = Option(
+    "failed",
+    choice("fail", "wait"),
+    "fail: a failed job, or a deployment past its progress deadline, makes the gate exit with "
+    "an error; wait: keep waiting (default: fail for jobs, wait for deployments)",
+    "",
+)
+KUBECONFIG = Option(
+    "kubeconfig",
+    PATH,
+    "the kubeconfig file to use instead of the files that kubectl uses",
+    "",
+    # The file can name an exec plugin, and an annotation is itself a file.
+    allowed_in_annotation=False,
+)
+CONTEXT = Option(
+    "context", TEXT, "the context to use instead of the current context of the kubeconfig file", ""
+)
 OPTIONS = (
-    Option(
-        "selector",
-        values.ValueKind("LABELS", _read_selector),
-        "choose objects by their labels, such as app=web,tier!=db, instead of by name",
-    ),
-    Option("all", FLAG, "all objects of the kind in the namespace must be ready", False),
-    Option("all-namespaces", FLAG, "like #all, in all namespaces", False),
-    Option("min", NUMBER, "how many endpoints or selected objects must be ready"),
-    Option(
-        "condition",
-        values.ValueKind("NAME:STATUS", read_condition),
-        "a condition that the object must have, such as Ready or Ready:False",
-        many=True,
-    ),
-    Option(
-        "jsonpath",
-        values.ValueKind(JSON.shape, read_path),
-        "a field and its value, such as .status.phase:Running or .status.replicas:>1; "
-        "without a value, the field only has to exist",
-        many=True,
-    ),
-    Option("exists", FLAG, "ready as soon as the object exists", False),
-    Option("absent", FLAG, "ready when the object is gone", False),
-    Option("key", TEXT, "a key that the configmap or secret must have", many=True),
-    Option(
-        "same-node",
-        FLAG,
-        "check only the pods on the node where the gate runs ($NODE_NAME)",
-        False,
-    ),
-    Option(
-        "failed",
-        choice("fail", "wait"),
-        "fail: a failed job, or a deployment past its progress deadline, makes the gate exit with "
-        "an error; wait: keep waiting (default: fail for jobs, wait for deployments)",
-    ),
+    SELECTOR.replace(kind=values.ValueKind("LABELS", _read_selector)),
+    ALL,
+    ALL_NAMESPACES,
+    MIN,
+    CONDITION,
+    JSONPATH,
+    EXISTS,
+    ABSENT,
+    KEY,
+    SAME_NODE,
+    FAILED,
     PROXY,
-    Option(
-        "kubeconfig",
-        PATH,
-        "the kubeconfig file to use instead of the files that kubectl uses",
-        # The file can name an exec plugin, and an annotation is itself a file.
-        allowed_in_annotation=False,
-    ),
-    Option(
-        "context", TEXT, "the context to use instead of the current context of the kubeconfig file"
-    ),
+    KUBECONFIG,
+    CONTEXT,
 )
 
 
@@ -101,7 +106,7 @@ class Criterion(Enum):
 
 
 # These options replace the rules of any kind.
-_REPLACE_RULES = {"exists", "absent", "condition", "jsonpath"}
+_REPLACE_RULES = {EXISTS, ABSENT, CONDITION, JSONPATH}
 _ENDPOINT_SLICES = Kind("endpointslice", "endpointslices", "discovery.k8s.io", "v1")
 _PODS = Kind("pod", "pods", "", "v1")
 
@@ -141,17 +146,17 @@ class Spec:
             namespace=namespace,
             kind=kind,
             name=name,
-            selector=target.text("selector"),
-            min_ready=int(target.number("min") or 0),
-            needs_all=target.flag("all") or target.flag("all-namespaces"),
-            conditions=target.texts("condition"),
-            paths=target.texts("jsonpath"),
-            keys=target.texts("key"),
-            exists=target.flag("exists"),
-            absent=target.flag("absent"),
-            all_namespaces=target.flag("all-namespaces"),
-            same_node=target.flag("same-node"),
-            failed=target.text("failed"),
+            selector=target[SELECTOR],
+            min_ready=target[MIN] or 0,
+            needs_all=target[ALL] or target[ALL_NAMESPACES],
+            conditions=target[CONDITION],
+            paths=target[JSONPATH],
+            keys=target[KEY],
+            exists=target[EXISTS],
+            absent=target[ABSENT],
+            all_namespaces=target[ALL_NAMESPACES],
+            same_node=target[SAME_NODE],
+            failed=target[FAILED],
         )
 
     def judged_by(self, kind: Kind) -> Criterion:
@@ -204,20 +209,22 @@ def check(target: Target) -> Iterator[InvalidInput]:
         return
     known = built_in(spec.kind)
     kind = known.name if known is not None else spec.kind
-    given = {option for option, value in target.given if value is not False}
+    given = set(filter(target.is_set, OPTIONS))
     prefix = f"{spec.namespace}/" if spec.namespace else ""
     where = f"kube://{prefix}{spec.kind}"
-    if {"exists", "absent"} <= given:
+    if {EXISTS, ABSENT} <= given:
         yield InvalidInput("#exists and #absent contradict each other", "remove one")
-    for flag in ("exists", "absent"):
-        others = given & {"condition", "jsonpath", "key", "same-node", "min"}
+    for flag in (EXISTS, ABSENT):
+        others = given & {CONDITION, JSONPATH, KEY, SAME_NODE, MIN}
         if flag in given and others:
-            names = ", ".join(f"#{name}" for name in sorted(others))
-            yield InvalidInput(f"#{flag} ignores the object's content", f"remove it or {names}")
-    if "all-namespaces" in given and spec.namespace:
+            names = ", ".join(sorted(f"#{option.name}" for option in others))
+            yield InvalidInput(
+                f"#{flag.name} ignores the object's content", f"remove it or {names}"
+            )
+    if ALL_NAMESPACES in given and spec.namespace:
         right = f"write kube://{spec.kind}#all-namespaces"
         yield InvalidInput(f"#all-namespaces contradicts the namespace {spec.namespace}", right)
-    if "all-namespaces" in given and known is not None and not known.namespaced:
+    if ALL_NAMESPACES in given and known is not None and not known.namespaced:
         yield InvalidInput(f"a {kind} has no namespace", f"write {where}#all")
     if kind == "pod" and not spec.name and not spec.selector and _is_among(target, spec):
         right = f"write {where}#selector=..."
@@ -229,22 +236,22 @@ def check(target: Target) -> Iterator[InvalidInput]:
         service = spec.name if kind == "endpoints" and spec.name else "NAME"
         right = f"write {where.removesuffix(spec.kind)}service/{service}, or add #exists"
         yield InvalidInput(f"an {kind} object exists even if no endpoint is ready", right)
-    if "key" in given and kind not in ("configmap", "secret"):
+    if KEY in given and kind not in ("configmap", "secret"):
         yield InvalidInput(f"a {kind} has no keys", "use #key= with a configmap or a secret")
-    if "key" in given and given & {"condition", "jsonpath"}:
+    if KEY in given and given & {CONDITION, JSONPATH}:
         yield InvalidInput(
             "#key= cannot be combined with #condition= or #jsonpath=", "write a target for each"
         )
-    if "min" in given and spec.name and kind != "service":
+    if MIN in given and spec.name and kind != "service":
         right = "use it with a service, #selector= or #all"
         yield InvalidInput("#min= applies only to several objects", right)
-    if "same-node" in given and kind != ("daemonset" if spec.name else "pod"):
+    if SAME_NODE in given and kind != ("daemonset" if spec.name else "pod"):
         right = "write kube://daemonset/NAME#same-node or kube://pod#selector=...#same-node"
         yield InvalidInput("#same-node needs a daemonset or pods", right)
-    if "failed" in given and kind not in ("job", "deployment"):
+    if FAILED in given and kind not in ("job", "deployment"):
         yield InvalidInput(f"#failed= is for jobs and deployments, not for a {kind}", "remove it")
-    elif "failed" in given and (replacing := given & _REPLACE_RULES):
-        names = " and ".join(f"#{name}" for name in sorted(replacing))
+    elif FAILED in given and (replacing := given & _REPLACE_RULES):
+        names = " and ".join(sorted(f"#{option.name}" for option in replacing))
         goal = "the job to complete" if kind == "job" else "the rollout"
         right = f"remove #failed=, or remove {names} to wait for {goal}"
         yield InvalidInput(f"#failed= has no effect with {names}", right)
@@ -260,4 +267,4 @@ def _is_among(target: Target, spec: Spec) -> bool:
 
 def names_cluster(target: Target) -> bool:
     """Return True if a `kube:` target may be about another cluster than the gate's own."""
-    return bool(target.text("kubeconfig") or target.text("context"))
+    return bool(target[KUBECONFIG] or target[CONTEXT])

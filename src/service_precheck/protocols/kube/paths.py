@@ -6,6 +6,7 @@ from service_precheck.core.errors import InvalidInput, UsageError, closest, inva
 from service_precheck.core.secrets import printable
 from service_precheck.kubernetes import kinds
 from service_precheck.kubernetes.known_kinds import group_of
+from service_precheck.targets.options.kube import ALL, ALL_NAMESPACES, SELECTOR
 from service_precheck.targets.target import Target
 
 _FORM = "kube://[NAMESPACE/]KIND"
@@ -17,7 +18,7 @@ def read_names(target: Target) -> tuple[str, str, str]:
     If the target is about several objects, its path ends with the kind, and the name is empty.
     """
     parts = target.path.split("/")
-    several = bool(target.text("selector") or target.flag("all") or target.flag("all-namespaces"))
+    several = bool(target[SELECTOR] or target[ALL] or target[ALL_NAMESPACES])
     name = "" if several else parts.pop()
     word = parts.pop() if parts else ""
     namespace = parts.pop() if parts else ""
@@ -56,7 +57,7 @@ def _explain_path(target: Target, *, several: bool) -> InvalidInput:
     parts = target.path.split("/")
     options = str(target).removeprefix(target.address())
     if parts[0] == "*" and len(parts) == 2 and (kind := full_kind(parts[1])):
-        options = options.replace("#all", "", 1) if target.flag("all") else options
+        options = options.replace("#all", "", 1) if target[ALL] else options
         return InvalidInput(
             "'*' is not a namespace", suggestion(f"kube://{kind}#all-namespaces{options}")
         )

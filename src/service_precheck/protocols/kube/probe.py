@@ -29,10 +29,11 @@ from service_precheck.kubernetes.objects import part, text
 from service_precheck.net.attempt import Attempt
 from service_precheck.probe_steps import connections
 from service_precheck.system import clock
+from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Form, Scheme, Target
 
 from .history import History
-from .options import NODE_NAME_HINT, OPTIONS, Spec, check
+from .options import CONTEXT, EXISTS, KUBECONFIG, NODE_NAME_HINT, OPTIONS, Spec, check
 from .view import View
 
 # The shortest time between the starts of two watches, in seconds. A server may end each watch
@@ -85,12 +86,12 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
 def _client(target: Target, access: Access, attempt: Attempt) -> Client:
     scheme = "https" if access.settings else "http"
     return Client(
-        access, attempt, partial(connections.connect_by_proxy, target.text("proxy"), scheme=scheme)
+        access, attempt, partial(connections.connect_by_proxy, target[PROXY], scheme=scheme)
     )
 
 
 def _locate(target: Target, attempt: Attempt) -> Access:
-    return locate(attempt, target.text("kubeconfig"), target.text("context"))
+    return locate(attempt, target[KUBECONFIG], target[CONTEXT])
 
 
 class _Objects:
@@ -238,11 +239,11 @@ SCHEMES = (
         gone=(Cause.MISSING_OBJECT,),
         # Without it, the probe may check something other than the object, such as the endpoints of
         # a service.
-        not_implies="exists",
+        not_implies=EXISTS,
         options=OPTIONS,
         min_interval=1.0,
         check=check,
-        requires=lambda target: requirements(target.text("kubeconfig")),
+        requires=lambda target: requirements(target[KUBECONFIG]),
         watch=watch,
     ),
 )

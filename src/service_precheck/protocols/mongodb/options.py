@@ -10,8 +10,9 @@ from collections.abc import Iterable, Iterator
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
+from service_precheck.targets.options.readiness import MIN_MEMBERS, ROLE, SRV
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, ValueKind, choice
+from service_precheck.targets.values import TEXT, ValueKind, choice
 
 from .member import MAX_MEMBERS, Role
 
@@ -27,26 +28,24 @@ ALL_MECHANISMS = (
     "MONGODB-OIDC",
     "MONGODB-X509",
 )
+REPLICA_SET = Option(
+    "replica-set", TEXT, "the name that the replica set must have; ?replicaSet= does the same", ""
+)
 OPTIONS = (
     *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
-    Option(
-        "mechanism",
-        ValueKind("NAME", choice(*ALL_MECHANISMS).read),
-        "the login mechanism, as in ?authMechanism=; the gate logs in only with SCRAM and PLAIN",
+    security.MECHANISM.replace(
+        kind=ValueKind("NAME", choice(*ALL_MECHANISMS).read),
+        meaning="the login mechanism, as in ?authMechanism=; the gate logs in only with SCRAM "
+        "and PLAIN",
     ),
-    Option("role", choice("primary", "secondary"), "the role that at least one member must have"),
-    Option(
-        "replica-set", TEXT, "the name that the replica set must have; ?replicaSet= does the same"
+    ROLE.replace(
+        kind=choice("primary", "secondary"), meaning="the role that at least one member must have"
     ),
-    Option("min-members", NUMBER, "the minimum number of primary and secondary members"),
-    Option(
-        "srv",
-        FLAG,
-        "find the hosts in the SRV record of this name; mongodb+srv:// does the same",
-        False,
-    ),
-    Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
+    REPLICA_SET,
+    MIN_MEMBERS,
+    SRV,
+    security.UNIX_SOCKET,
     security.TLS,
     *security.TLS_OPTIONS,
 )
@@ -67,11 +66,11 @@ class Spec:
     def __init__(self, target: Target) -> None:
         query = _parameters(target)
         self.hosts = tuple((host.lower(), port) for host, port in target.hosts)
-        self.set_name = target.text("replica-set") or query.get("replicaset", "")
-        self.min_members = int(target.number("min-members") or 0)
+        self.set_name = target[REPLICA_SET] or query.get("replicaset", "")
+        self.min_members = target[MIN_MEMBERS] or 0
         self.tls = security.wants_tls(target)
         self.user = target.login_user
-        self.mechanism = target.text("mechanism")
+        self.mechanism = target[security.MECHANISM]
         # Some mechanisms take the user from a certificate or from the environment.
         self.has_login = bool(self.user or self.mechanism)
         # Drivers look for the user in authSource, or else in the database in the path, or else in
@@ -80,13 +79,13 @@ class Spec:
         default = "$external" if self.mechanism == "PLAIN" else "admin"
         self.source = query.get("authsource") or database or default
         # A direct connection ignores the other members of the set, and has no read preference.
-        self.direct = query.get("directconnection") == "true" or bool(target.text("unix-socket"))
+        self.direct = query.get("directconnection") == "true" or bool(target[security.UNIX_SOCKET])
         # With credentials, the target requires the same as a driver. Unlike `#role=`, the
         # preference applies only to the members of a replica set.
         has_preference = self.has_login and not self.direct
         preference = query.get("readpreference", "primary") if has_preference else ""
-        self.role = target.text("role") or _PREFERENCES.get(preference, "")
-        self.has_role_option = bool(target.text("role"))
+        self.role = target[ROLE] or _PREFERENCES.get(preference, "")
+        self.has_role_option = bool(target[ROLE])
         # If true, the probe finds members as drivers do: by their names in the set's configuration.
         is_demanding = self.has_login or self.set_name or self.role or self.min_members
         self.uses_discovery = bool(is_demanding) and not self.direct
@@ -128,11 +127,11 @@ def _check_hosts(target: Target, spec: Spec) -> Iterator[InvalidInput]:
     if len(spec.hosts) > MAX_MEMBERS:
         yield InvalidInput(f"the target has {len(spec.hosts)} hosts", f"use at most {MAX_MEMBERS}")
     if spec.direct and (len(spec.hosts) > 1 or spec.min_members > 1):
-        option = "#unix-socket=" if target.text("unix-socket") else "?directConnection=true"
+        option = "#unix-socket=" if target[security.UNIX_SOCKET] else "?directConnection=true"
         yield InvalidInput(
             f"{option} checks one server only", "write one host, without #min-members="
         )
-    if target.flag("srv") and len(spec.hosts) > 1:
+    if target[SRV] and len(spec.hosts) > 1:
         yield InvalidInput("#srv finds the hosts in DNS", "write one name")
 
 

@@ -17,7 +17,8 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.probe_steps.connections import connect, try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
-from service_precheck.targets.options.security import NO_LOGIN
+from service_precheck.targets.options.readiness import SRV
+from service_precheck.targets.options.security import NO_LOGIN, UNIX_SOCKET
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors
@@ -42,7 +43,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if a server meets the target's requirements and accepts its credentials."""
     try_tls_files(target, attempt)
     source = ""
-    if target.flag("srv"):
+    if target[SRV]:
         source = f"the SRV record of {target.host}"
         target = resolved(target, attempt)
     spec = Spec(target)
@@ -64,7 +65,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             share.deadline = min(share.deadline, clock.monotonic() + EXTRA_HOST_TIMEOUT_SECONDS)
         address, *waiting = waiting
         tried.add(address)
-        where = () if target.text("unix-socket") else address
+        where = () if target[UNIX_SOCKET] else address
         listed_by = source if address in spec.hosts else f"the replica set of {target.where()}"
         try:
             with connect(target, share, *where, tls=spec.tls, listed_by=listed_by) as connection:

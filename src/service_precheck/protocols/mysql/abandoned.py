@@ -16,10 +16,11 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict
 from service_precheck.system import clock
+from service_precheck.targets.options.security import INSECURE, UNIX_SOCKET
 from service_precheck.targets.target import Target
 
 from .login import AbandonedLogin
-from .options import Spec
+from .options import NO_KEY_RETRIEVAL, Spec
 
 # The kubelet's longest back-off. Without a gate, the application could stay down as long.
 EXPIRY_SECONDS = 300.0
@@ -52,5 +53,5 @@ def at_most_once(target: Target, probe: Callable[[], Verdict]) -> Verdict:
 
 def _login_of(target: Target) -> object:
     """Return the account, and the settings that decide whether the probe can log in to it."""
-    account = (target.where(), target.text("unix-socket"), target.login_user)
-    return *account, Spec(target).tls, target.flag("insecure"), target.flag("no-key-retrieval")
+    account = (target.where(), target[UNIX_SOCKET], target.login_user)
+    return *account, Spec(target).tls, target[INSECURE], target[NO_KEY_RETRIEVAL]

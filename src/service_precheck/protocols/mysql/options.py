@@ -4,12 +4,24 @@ from collections.abc import Iterator
 
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
-from service_precheck.probe_steps.aws import AWS_IAM, AWS_REGION
-from service_precheck.probe_steps.migrations.needs import MIGRATION_OPTIONS, waits_for_migrations
+from service_precheck.probe_steps.migrations.needs import (
+    MIGRATION_OPTIONS,
+    MIGRATION_TABLE,
+    waits_for_migrations,
+)
 from service_precheck.targets.options import security
-from service_precheck.targets.options.schema import COLUMN, PRIVILEGE, split_column
+from service_precheck.targets.options.readiness import MAX_LAG, ROLE
+from service_precheck.targets.options.schema import (
+    COLUMN,
+    MIGRATION,
+    MIGRATION_DIR,
+    PRIVILEGE,
+    TABLE,
+    split_column,
+)
+from service_precheck.targets.options.security import AWS_IAM, AWS_REGION
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import DURATION, FLAG, PATH, TABLE, ValueKind, choice
+from service_precheck.targets.values import FLAG, ValueKind
 
 _READING = ("select", "show", "with", "table", "values", "(")
 
@@ -25,48 +37,47 @@ def _read_query(text: str) -> str:
     return text
 
 
+QUERY = Option(
+    "query",
+    ValueKind("SQL", _read_query),
+    "a query that must return a row; a single NULL, false or 0 does not count",
+    "",
+)
+GALERA = Option(
+    "galera", FLAG, "the server must be a synced node of a working Galera cluster", False
+)
+NO_KEY_RETRIEVAL = Option(
+    "no-key-retrieval",
+    FLAG,
+    "without TLS, do not encrypt the password with a key that the server sends",
+    False,
+)
 OPTIONS = (
     *security.CREDENTIAL_OPTIONS,
     AWS_IAM,
     AWS_REGION,
     security.ON_AUTH_REFUSED,
-    Option(
-        "role",
-        choice("primary", "replica"),
-        "primary: the server takes writes; replica: it replicates from another server",
+    ROLE.replace(
+        meaning="primary: the server takes writes; replica: it replicates from another server"
     ),
-    Option(
-        "max-lag", DURATION, "how far a replica may be behind its source; implies #role=replica"
-    ),
-    Option(
-        "table",
-        TABLE,
-        "a table that must exist and that the user may read: NAME or DATABASE.NAME",
-        many=True,
+    MAX_LAG.replace(meaning="how far a replica may be behind its source; implies #role=replica"),
+    TABLE.replace(
+        meaning="a table that must exist and that the user may read: NAME or DATABASE.NAME"
     ),
     COLUMN,
     PRIVILEGE,
     *MIGRATION_OPTIONS,
-    Option(
-        "query",
-        ValueKind("SQL", _read_query),
-        "a query that must return a row; a single NULL, false or 0 does not count",
-    ),
-    Option("galera", FLAG, "the server must be a synced node of a working Galera cluster", False),
-    Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
+    QUERY,
+    GALERA,
+    security.UNIX_SOCKET,
     security.STARTTLS,
     security.MIN_TLS,
-    Option(
-        "no-key-retrieval",
-        FLAG,
-        "without TLS, do not encrypt the password with a key that the server sends",
-        False,
-    ),
+    NO_KEY_RETRIEVAL,
     *security.TLS_OPTIONS,
 )
 # These options need a read-only session.
-READ_SCHEMA = ("table", "column", "privilege", "migration", "migration-dir", "query")
-NEED_LOGIN = ("aws-iam", "role", "max-lag", *READ_SCHEMA, "galera")
+READ_SCHEMA = (TABLE, COLUMN, PRIVILEGE, MIGRATION, MIGRATION_DIR, QUERY)
+NEED_LOGIN = (AWS_IAM, ROLE, MAX_LAG, *READ_SCHEMA, GALERA)
 
 
 class Spec:
@@ -74,10 +85,14 @@ class Spec:
 
     def __init__(self, target: Target) -> None:
         self.database = percent_decoded(target.path.removeprefix("/"))
-        self.max_lag = target.number("max-lag")
-        self.role = target.text("role") or ("" if self.max_lag is None else "replica")
-        self.tls = "require" if security.wants_tls(target) else target.text("tls")
-        if self.tls == "prefer" and target.text("unix-socket") and "tls" not in dict(target.given):
+        self.max_lag = target[MAX_LAG]
+        self.role = target[ROLE] or ("" if self.max_lag is None else "replica")
+        self.tls = "require" if security.wants_tls(target) else target[security.STARTTLS]
+        if (
+            self.tls == "prefer"
+            and target[security.UNIX_SOCKET]
+            and not target.has(security.STARTTLS)
+        ):
             self.tls = "off"
 
 
@@ -86,7 +101,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
     spec = Spec(target)
     yield from security.check_credentials(target, user_alone=True)
     yield from security.check_needs_credentials(target, NEED_LOGIN)
-    if target.texts("alpn"):
+    if target[security.ALPN]:
         yield InvalidInput("MySQL does not support ALPN", "remove #alpn=")
     if "\0" in spec.database:
         yield InvalidInput("the database contains a NUL character", "remove %00")
@@ -99,15 +114,15 @@ def check(target: Target) -> Iterator[InvalidInput]:
 
 
 def _check_without_database(target: Target) -> Iterator[InvalidInput]:
-    for table in target.texts("table"):
+    for table in target[TABLE]:
         if "." not in table:
             yield InvalidInput(f"#table={table} needs a database", f"write #table=DATABASE.{table}")
-    for column in target.texts("column"):
+    for column in target[COLUMN]:
         if "." not in split_column(column)[0]:
             yield InvalidInput(
                 f"#column={column} needs a database", f"write #column=DATABASE.{column}"
             )
-    if "create" in target.texts("privilege"):
+    if "create" in target[PRIVILEGE]:
         yield InvalidInput("#privilege=create needs a database", "write mysql://HOST/DATABASE")
-    if waits_for_migrations(target) and "." not in target.text("migration-table"):
+    if waits_for_migrations(target) and "." not in target[MIGRATION_TABLE]:
         yield InvalidInput("a migration needs a database", "write mysql://HOST/DATABASE")

@@ -37,9 +37,12 @@ from service_precheck.probe_steps.migrations.check import check_migrations
 from service_precheck.probe_steps.migrations.needs import waits_for_migrations
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
+from service_precheck.targets.options.schema import COLUMN, PRIVILEGE, TABLE
 from service_precheck.targets.options.security import (
     BEHIND_PROXY,
+    INSECURE,
     NO_LOGIN,
+    UNIX_SOCKET,
     note_unchecked_database,
 )
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
@@ -47,7 +50,7 @@ from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from . import abandoned, errors, schema, state, tls
 from .client import Client, ServerError
 from .login import LOGINS, UNKNOWN_USER, Login, log_in_as_unknown_user
-from .options import NEED_LOGIN, OPTIONS, READ_SCHEMA, Spec, check
+from .options import GALERA, NEED_LOGIN, NO_KEY_RETRIEVAL, OPTIONS, QUERY, READ_SCHEMA, Spec, check
 from .session import MySqlSession
 
 # For each server, the number of successive logins that ended without a result.
@@ -168,20 +171,20 @@ def _log_in(target: Target, spec: Spec, server: Client, password: str) -> None:
     encrypted = spec.tls == "require" or (spec.tls == "prefer" and server.greeting.tls)
     if encrypted:
         tls.start_tls(target, server, checked=spec.tls == "require")
-    local = bool(target.text("unix-socket"))
+    local = bool(target[UNIX_SOCKET])
     Login(
         server,
         target.login_user,
         password,
         private=encrypted or local,
-        trusted=local or (spec.tls == "require" and not target.flag("insecure")),
-        forbids_key=target.flag("no-key-retrieval"),
+        trusted=local or (spec.tls == "require" and not target[INSECURE]),
+        forbids_key=target[NO_KEY_RETRIEVAL],
     ).run()
 
 
 def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> str:
     """Run the checks that the target's options add, and return a description of the results."""
-    galera = target.flag("galera")
+    galera = target[GALERA]
     proven = []
     if spec.database:
         server.use(spec.database)
@@ -194,7 +197,7 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> str:
         proven.append(state.check_writable(server, variables))
     elif spec.role:
         proven.append(state.check_replication(server, spec.max_lag))
-    if any(map(target.option, READ_SCHEMA)):
+    if any(map(target.has, READ_SCHEMA)):
         proven += _check_schema(target, MySqlSession(server, spec.database, attempt), attempt)
     if not proven and not _allows_test_query(server):
         proven.append("accepts the login, but does not allow SELECT 1")
@@ -225,16 +228,16 @@ def _check_schema(target: Target, session: MySqlSession, attempt: Attempt) -> It
     """Run the checks of the schema and the user's query, and yield a description of each."""
     if waits_for_migrations(target):
         yield check_migrations(target, session, attempt)
-    for table in target.texts("table"):
+    for table in target[TABLE]:
         yield schema.check_table(session, table)
-        if "insert" in target.texts("privilege"):
+        if "insert" in target[PRIVILEGE]:
             yield schema.check_insert(session, table)
-    for column in target.texts("column"):
+    for column in target[COLUMN]:
         yield schema.check_column(session, column)
-    if "create" in target.texts("privilege"):
+    if "create" in target[PRIVILEGE]:
         yield schema.check_create(session)
-    if target.text("query"):
-        _check_query(session.server, target.text("query"), session.timeout)
+    if target[QUERY]:
+        _check_query(session.server, target[QUERY], session.timeout)
         yield "returns a row for the query"
 
 
@@ -283,7 +286,7 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        objects=("table", "column", "query"),
+        objects=(TABLE, COLUMN, QUERY),
         options=OPTIONS,
         needs_login=NEED_LOGIN,
         query=(

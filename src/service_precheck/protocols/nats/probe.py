@@ -40,7 +40,7 @@ def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> Verdi
     with connections.connect(target, attempt, host, port, tls=False) as connection:
         client = _open(target, connection, host)
         login = _login(target, str(client.info.get("nonce", "")))
-        has_login = bool(login or target.text("cert"))
+        has_login = bool(login or target[security.CERT])
         try:
             client.log_in(login)
         except NotReady as error:
@@ -51,10 +51,10 @@ def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> Verdi
                 Cause.AUTH_REQUIRED, f"{client.peer} requires authentication", hint
             ) from error
         proven = ["the login" if has_login else f"clients ({security.NO_LOGIN})"]
-        if target.flag("jetstream") or target.texts("stream"):
+        if target[JETSTREAM] or target[STREAM]:
             jetstream.check_leader(client)
             proven.append("JetStream has a leader")
-        for name in target.texts("stream"):
+        for name in target[STREAM]:
             jetstream.check_stream(client, name)
             proven.append(f"the stream {name} has a leader")
     if client.info.get("ldm"):
@@ -66,7 +66,7 @@ def _open(target: Target, connection: Stream, host: str) -> Client:
     """Read the greeting, and start TLS if the server or the target requires it."""
     hint = "use the port for clients; #tls-first must match the server's handshake_first"
     with amending(Cause.NO_REPLY, Cause.CLOSED_EARLY, Cause.TLS_PLAINTEXT, hint=hint):
-        if target.flag("tls-first"):
+        if target[TLS_FIRST]:
             connections.start_tls(connection, target, host)
         client = Client(connection)
     if not connection.session and (client.info.get("tls_required") or security.wants_tls(target)):
@@ -81,9 +81,9 @@ def _login(target: Target, nonce: str) -> dict[str, str]:
         login = {"user": target.login_user, "pass": credentials.password(target)}
     elif target.user:
         login = {"auth_token": keep_secret(target.user)}
-    elif path := target.text("token-file"):
+    elif path := target[security.TOKEN_FILE]:
         login = {"auth_token": read_secret(path)}
-    if path := target.text("creds-file"):
+    if path := target[CREDS_FILE]:
         from . import nkeys  # noqa: PLC0415 it loads cryptography
 
         login |= nkeys.sign(path, nonce)
@@ -92,17 +92,21 @@ def _login(target: Target, nonce: str) -> dict[str, str]:
 
 def _check(target: Target) -> Iterator[InvalidInput]:
     yield from security.check_credentials(target, user_alone=bool(target.user))
-    if target.text("token-file") and target.login_user:
+    if target[security.TOKEN_FILE] and target.login_user:
         yield InvalidInput(
             "the target has more than one kind of credentials",
             "keep either #token-file= or the user",
         )
-    if any(re.search(r"[\s.*>/\\]", name) for name in target.texts("stream")):
+    if any(re.search(r"[\s.*>/\\]", name) for name in target[STREAM]):
         yield InvalidInput(
             "#stream= contains a space or one of .*>/\\", "write a name, not a subject"
         )
 
 
+JETSTREAM = Option("jetstream", FLAG, "JetStream must have a leader; `stream` implies this", False)
+STREAM = Option("stream", LINE, "a stream that must exist and have a leader", many=True)
+CREDS_FILE = Option("creds-file", SECRET_PATH, "a .creds file, or a file with an NKey seed", "")
+TLS_FIRST = Option("tls-first", FLAG, "start TLS before the server's greeting", False)
 SCHEMES = (
     Scheme(
         "nats",
@@ -115,21 +119,21 @@ SCHEMES = (
         logins=("password", "token", "NKey", "JWT", "client certificate"),
         causes=_CAUSES,
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        objects=("stream",),
+        objects=(STREAM,),
         options=(
-            Option("jetstream", FLAG, "JetStream must have a leader; `stream` implies this", False),
-            Option("stream", LINE, "a stream that must exist and have a leader", many=True),
+            JETSTREAM,
+            STREAM,
             *security.CREDENTIAL_OPTIONS,
             security.TOKEN_FILE,
-            Option("creds-file", SECRET_PATH, "a .creds file, or a file with an NKey seed"),
+            CREDS_FILE,
             security.ON_AUTH_REFUSED,
             security.TLS,
-            Option("tls-first", FLAG, "start TLS before the server's greeting", False),
+            TLS_FIRST,
             *security.TLS_OPTIONS,
         ),
         port=default_port("nats"),
         attempt_timeout=3.0,
         check=_check,
-        requires=lambda target: (CRYPTO,) if target.text("creds-file") else (),
+        requires=lambda target: (CRYPTO,) if target[CREDS_FILE] else (),
     ),
 )

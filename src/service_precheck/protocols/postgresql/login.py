@@ -19,6 +19,7 @@ from service_precheck.targets.options.security import USER_ALONE
 from service_precheck.targets.target import Target
 
 from .client import Client
+from .options import CHANNEL_BINDING, REQUIRE_AUTH
 
 
 class Authentication(IntEnum):
@@ -81,9 +82,9 @@ def log_in(server: Client, target: Target, *, private: bool) -> None:
 def _check_method(server: Client, target: Target, method: int, data: bytes) -> None:
     """Raise NotReady unless both the gate and the target allow the server's login method."""
     name = _method_name(method, data)
-    allowed = target.texts("require-auth")
+    allowed = target[REQUIRE_AUTH]
     offers_binding = method == Authentication.SASL and _SCRAM_PLUS.encode() in data.split(b"\0")
-    if target.flag("channel-binding") and not offers_binding:
+    if target[CHANNEL_BINDING] and not offers_binding:
         raise _unmet_demand(server, name, "channel binding")
     if allowed and name not in allowed:
         raise _unmet_demand(server, name, " or ".join(allowed))
@@ -111,7 +112,7 @@ def _unmet_demand(server: Client, name: str, demand: str) -> NotReady:
 
 def _send_password(server: Client, target: Target, method: int, data: bytes, private: bool) -> None:
     user, name = target.login_user, METHODS[method]
-    mechanism = _SCRAM_PLUS if target.flag("channel-binding") else _SCRAM
+    mechanism = _SCRAM_PLUS if target[CHANNEL_BINDING] else _SCRAM
     if method == Authentication.SASL and mechanism.encode() not in data.split(b"\0"):
         seen = f"{server.peer} requires the login method {_SCRAM_PLUS}"
         raise cannot_log_in(seen, "add #channel-binding")

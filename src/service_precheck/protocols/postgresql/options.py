@@ -4,22 +4,20 @@ from collections.abc import Iterator
 
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
-from service_precheck.probe_steps.aws import AWS_IAM, AWS_REGION
 from service_precheck.probe_steps.migrations.needs import MIGRATION_OPTIONS
 from service_precheck.targets.drivers import libpq
 from service_precheck.targets.options import security
-from service_precheck.targets.options.schema import COLUMN, PRIVILEGE
-from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import (
-    DURATION,
-    FLAG,
-    LINE,
-    PATH,
+from service_precheck.targets.options.readiness import MAX_LAG, ROLE
+from service_precheck.targets.options.schema import (
+    COLUMN,
+    MIGRATION,
+    MIGRATION_DIR,
+    PRIVILEGE,
     TABLE,
-    TEXT,
-    ValueKind,
-    choice,
 )
+from service_precheck.targets.options.security import AWS_IAM, AWS_REGION
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import FLAG, LINE, TEXT, ValueKind, choice
 
 _READING = ("select", "with", "values", "table", "show", "(")
 
@@ -32,63 +30,59 @@ def _read_query(text: str) -> str:
     return text
 
 
+EXTENSION = Option(
+    "extension", LINE, "an extension that must have been created in the database", many=True
+)
+QUERY = Option(
+    "query",
+    ValueKind("SQL", _read_query),
+    "a query that must return a row; a single NULL, false or 0 does not count",
+    "",
+)
+SEARCH_PATH = Option(
+    "search-path", LINE, "the schemas in which the application looks for its tables", ""
+)
+SESSION_OPTIONS = Option(
+    "options", TEXT, "settings for the session, as in libpq: -c role=reader", ""
+)
+REQUIRE_AUTH = Option(
+    "require-auth",
+    choice(*libpq.LOGIN_METHODS),
+    "a login method that the server may choose; without this option, it may choose any",
+    many=True,
+)
+CHANNEL_BINDING = Option(
+    "channel-binding",
+    FLAG,
+    "log in only with SCRAM-SHA-256-PLUS, which proves that nobody intercepts TLS",
+    False,
+)
 OPTIONS = (
-    Option(
-        "role",
-        choice("primary", "replica"),
-        "primary: the server takes writes; replica: it is a standby that serves reads",
-    ),
-    Option(
-        "max-lag", DURATION, "how far a standby may be behind its primary; a primary always passes"
-    ),
-    Option(
-        "table",
-        TABLE,
-        "a table or view that must exist and that the user may read: NAME or SCHEMA.NAME",
-        many=True,
-    ),
+    ROLE,
+    MAX_LAG,
+    TABLE,
     COLUMN,
     PRIVILEGE,
-    Option(
-        "extension", LINE, "an extension that must have been created in the database", many=True
-    ),
+    EXTENSION,
     *MIGRATION_OPTIONS,
-    Option(
-        "query",
-        ValueKind("SQL", _read_query),
-        "a query that must return a row; a single NULL, false or 0 does not count",
-    ),
-    Option("search-path", LINE, "the schemas in which the application looks for its tables"),
-    Option("options", TEXT, "settings for the session, as in libpq: -c role=reader"),
+    QUERY,
+    SEARCH_PATH,
+    SESSION_OPTIONS,
     *security.CREDENTIAL_OPTIONS,
-    Option(
-        "require-auth",
-        choice(*libpq.LOGIN_METHODS),
-        "a login method that the server may choose; without this option, it may choose any",
-        many=True,
-    ),
-    Option(
-        "channel-binding",
-        FLAG,
-        "log in only with SCRAM-SHA-256-PLUS, which proves that nobody intercepts TLS",
-        False,
-    ),
+    REQUIRE_AUTH,
+    CHANNEL_BINDING,
     AWS_IAM,
     AWS_REGION,
     security.ON_AUTH_REFUSED,
-    Option(
-        "unix-socket",
-        PATH,
-        "a Unix socket to connect to instead of the host, or the directory that contains it",
+    security.UNIX_SOCKET.replace(
+        meaning="a Unix socket to connect to instead of the host, or the directory that contains it"
     ),
     security.STARTTLS,
     security.MIN_TLS,
     *security.TLS_OPTIONS,
 )
-NEED_LOGIN = (
-    *("aws-iam", "role", "max-lag", "table", "column", "privilege", "extension"),
-    *("migration", "migration-dir", "query"),
-)
+_SCHEMA = (TABLE, COLUMN, PRIVILEGE, EXTENSION, MIGRATION, MIGRATION_DIR, QUERY)
+NEED_LOGIN = (AWS_IAM, ROLE, MAX_LAG, *_SCHEMA)
 
 
 class Spec:
@@ -98,13 +92,13 @@ class Spec:
         self.user = target.login_user
         # As in libpq, the default is the database with the user's name.
         self.database = percent_decoded(target.path.removeprefix("/")) or self.user
-        self.role = target.text("role")
-        self.max_lag = target.number("max-lag")
-        self.search_path = target.text("search-path")
-        self.query = target.text("query")
+        self.role = target[ROLE]
+        self.max_lag = target[MAX_LAG]
+        self.search_path = target[SEARCH_PATH]
+        self.query = target[QUERY]
         # Further parameters for the start of the session.
-        self.session = {"options": target.text("options")} if target.text("options") else {}
-        self.socket = target.text("unix-socket")
+        self.session = {"options": target[SESSION_OPTIONS]} if target[SESSION_OPTIONS] else {}
+        self.socket = target[security.UNIX_SOCKET]
         if self.socket and ".s.PGSQL." not in self.socket:
             self.socket = f"{self.socket.rstrip('/')}/.s.PGSQL.{target.port}"
         # PostgreSQL does not offer TLS on Unix sockets.
@@ -113,9 +107,9 @@ class Spec:
             if self.socket
             else "require"
             if security.wants_tls(target)
-            else target.text("tls")
+            else target[security.STARTTLS]
         )
-        self.allows_plaintext = self.tls != "require" and not target.flag("channel-binding")
+        self.allows_plaintext = self.tls != "require" and not target[CHANNEL_BINDING]
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
@@ -129,10 +123,10 @@ def check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput(
             "PostgreSQL does not offer TLS on Unix sockets", "remove the TLS options"
         )
-    if target.flag("channel-binding") and spec.tls == "off":
+    if target[CHANNEL_BINDING] and spec.tls == "off":
         yield InvalidInput(
             "channel binding needs TLS", "use TLS over TCP, or do not require channel binding"
         )
-    has_nul = "\0" in spec.query + target.text("options")
-    if has_nul or not all(map(str.isprintable, (spec.database, *target.texts("table")))):
+    has_nul = "\0" in spec.query + target[SESSION_OPTIONS]
+    if has_nul or not all(map(str.isprintable, (spec.database, *target[TABLE]))):
         yield InvalidInput("the database or an option contains a control character", "remove it")

@@ -33,12 +33,13 @@ from service_precheck.probe_steps.migrations.needs import waits_for_migrations
 from service_precheck.system import clock
 from service_precheck.system.extras import CRYPTO, Requirement
 from service_precheck.targets.options import security
+from service_precheck.targets.options.schema import COLUMN, PRIVILEGE, TABLE
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, login, schema, state
 from .client import Client, ServerError
 from .login import Authentication
-from .options import NEED_LOGIN, OPTIONS, Spec, check
+from .options import CHANNEL_BINDING, EXTENSION, NEED_LOGIN, OPTIONS, QUERY, Spec, check
 from .session import PostgresSession
 
 NAME = "service-precheck"
@@ -171,17 +172,17 @@ def _check_state(spec: Spec, server: Client) -> str:
 
 def _check_schema(target: Target, session: PostgresSession, attempt: Attempt) -> Iterator[str]:
     """Run the checks of the schema, and yield a description of each."""
-    for extension in target.texts("extension"):
+    for extension in target[EXTENSION]:
         yield schema.check_extension(session, extension)
     if waits_for_migrations(target):
         yield check_migrations(target, session, attempt)
-    for table in target.texts("table"):
+    for table in target[TABLE]:
         yield schema.check_table(session, table)
-        if "insert" in target.texts("privilege"):
+        if "insert" in target[PRIVILEGE]:
             yield schema.check_insert(session, table)
-    for column in target.texts("column"):
+    for column in target[COLUMN]:
         yield schema.check_column(session, column)
-    if "create" in target.texts("privilege"):
+    if "create" in target[PRIVILEGE]:
         yield schema.check_create(session)
 
 
@@ -199,7 +200,7 @@ def _explain(spec: Spec, error: ServerError, *, of_query: bool = False) -> NotRe
 
 
 def _requires(target: Target) -> tuple[Requirement, ...]:
-    for_binding = (CRYPTO,) if target.flag("channel-binding") else ()
+    for_binding = (CRYPTO,) if target[CHANNEL_BINDING] else ()
     return (*aws.requirements(target), *for_binding)
 
 
@@ -239,9 +240,9 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        objects=("table", "column", "extension", "query"),
+        objects=(TABLE, COLUMN, EXTENSION, QUERY),
         options=OPTIONS,
-        needs_login=(*NEED_LOGIN, "channel-binding"),
+        needs_login=(*NEED_LOGIN, CHANNEL_BINDING),
         query=(
             *("host", "hostaddr", "port", "dbname", "database"),
             *("target_session_attrs", "targetServerType", "currentSchema", "schema", "search_path"),

@@ -4,50 +4,43 @@ import re
 from collections.abc import Iterator
 
 from service_precheck.core.errors import InvalidInput
-from service_precheck.core.secrets import keep_secret
+from service_precheck.core.secrets import Password, keep_secret
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
-from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import (
-    FLAG,
-    PATH,
-    SECRET_PATH,
-    TEXT,
-    VARIABLE,
-    ValueKind,
-    choice,
-)
+from service_precheck.targets.options.readiness import IS_SENTINEL, LINK, ROLE, SENTINEL
+from service_precheck.targets.target import AnyOption, Option, Target
+from service_precheck.targets.values import FLAG, SECRET_PATH, TEXT, VARIABLE, ValueKind
 
+CLUSTER = Option(
+    "cluster", FLAG, "the server is in a cluster that works and serves every slot", False
+)
+KEY = Option("key", TEXT, "a key that must exist", "")
+SENTINEL_USER = Option(
+    "sentinel-user", security.USER_NAME, "the user to log in to the sentinel as", ""
+)
+SENTINEL_PASSWORD_FILE = Option(
+    "sentinel-password-file", SECRET_PATH, "a file with the sentinel's password", ""
+)
+SENTINEL_PASSWORD_ENV = Option(
+    "sentinel-password-env", VARIABLE, "a variable with the sentinel's password", ""
+)
+SENTINEL_PASSWORD = Option(
+    "sentinel-password", ValueKind("TEXT", keep_secret), "the sentinel's password", "", secret=True
+)
 OPTIONS = (
     *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
-    Option(
-        "role",
-        choice("primary", "replica"),
-        "primary: the server takes writes; replica: it follows a primary",
-    ),
-    Option(
-        "link",
-        FLAG,
-        "the server is a replica with a complete copy of the data and a working link to its "
-        "primary",
-        False,
-    ),
-    Option("cluster", FLAG, "the server is in a cluster that works and serves every slot", False),
-    Option("key", TEXT, "a key that must exist"),
-    Option(
-        "sentinel",
-        TEXT,
-        "use the host as a sentinel, and check the primary that it watches under this name",
-    ),
-    Option("is-sentinel", FLAG, "the host must be a sentinel; sentinel:// does the same", False),
-    Option("sentinel-user", security.USER, "the user to log in to the sentinel as"),
-    Option("sentinel-password-file", SECRET_PATH, "a file with the sentinel's password"),
-    Option("sentinel-password-env", VARIABLE, "a variable with the sentinel's password"),
-    Option(
-        "sentinel-password", ValueKind("TEXT", keep_secret), "the sentinel's password", secret=True
-    ),
-    Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
+    ROLE.replace(meaning="primary: the server takes writes; replica: it follows a primary"),
+    LINK,
+    CLUSTER,
+    KEY,
+    SENTINEL,
+    IS_SENTINEL,
+    SENTINEL_USER,
+    SENTINEL_PASSWORD_FILE,
+    SENTINEL_PASSWORD_ENV,
+    SENTINEL_PASSWORD,
+    security.UNIX_SOCKET,
 )
 
 
@@ -59,15 +52,19 @@ def database(target: Target) -> int | None:
 
 def sentinel_login(target: Target) -> Target | None:
     """Return a target whose login is the sentinel's own, or None if the sentinel has none."""
-    names = ("user", "password-file", "password-env")
-    given = tuple((name, value) for name in names if (value := target.text(f"sentinel-{name}")))
-    password = target.text("sentinel-password")
+    values = {
+        security.USER: target[SENTINEL_USER],
+        security.PASSWORD_FILE: target[SENTINEL_PASSWORD_FILE],
+        security.PASSWORD_ENV: target[SENTINEL_PASSWORD_ENV],
+    }
+    given = tuple((option.name, value) for option, value in values.items() if value)
+    password = Password(target[SENTINEL_PASSWORD])
     return Target(target.scheme, password=password, given=given) if given or password else None
 
 
 def checks_only_sentinel(target: Target) -> bool:
     """Return True for a sentinel without the name of a primary."""
-    return target.flag("is-sentinel") and not target.text("sentinel")
+    return target[IS_SENTINEL] and not target[SENTINEL]
 
 
 def notes(target: Target) -> tuple[str, ...]:
@@ -85,12 +82,16 @@ def check(target: Target) -> Iterator[InvalidInput]:
             "the database is not a number",
             "use a number, as in redis://cache/3, or remove the path if it is a prefix for keys",
         )
-    if target.flag("link") and target.text("role") == "primary":
+    if target[LINK] and target[ROLE] == "primary":
         yield InvalidInput("#link does not work with #role=primary", "use #role=replica")
-    if target.text("sentinel"):
-        options = ("#link", "#cluster", "#unix-socket=")
-        others = [option for option in options if target.option(option.strip("#="))]
-        if target.text("role") == "replica":
+    if target[SENTINEL]:
+        options: dict[str, AnyOption] = {
+            "#link": LINK,
+            "#cluster": CLUSTER,
+            "#unix-socket=": security.UNIX_SOCKET,
+        }
+        others = [text for text, option in options.items() if target.is_set(option)]
+        if target[ROLE] == "replica":
             others.append("#role=replica")
         for name in others:
             yield InvalidInput(f"{name} does not work with #sentinel=", "remove one of them")
@@ -98,12 +99,12 @@ def check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput(
             "the sentinel's credentials need the primary's name", "add #sentinel=NAME"
         )
-    for name in ("role", "key", "link", "cluster"):
-        if checks_only_sentinel(target) and target.is_set(name):
-            yield InvalidInput(f"#{name} needs the primary's name", "add #sentinel=NAME")
-    if sum(1 for name, _ in target.given if name.startswith("sentinel-password")) > 1:
+    for option in (ROLE, KEY, LINK, CLUSTER):
+        if checks_only_sentinel(target) and target.is_set(option):
+            yield InvalidInput(f"#{option.name} needs the primary's name", "add #sentinel=NAME")
+    if sum(map(target.has, (SENTINEL_PASSWORD, SENTINEL_PASSWORD_FILE, SENTINEL_PASSWORD_ENV))) > 1:
         yield InvalidInput("the sentinel has more than one password", "keep one of them")
     if target.scheme.plain:
         yield from security.check_data_key(target)
-        if target.text("unix-socket"):
+        if target[security.UNIX_SOCKET]:
             yield InvalidInput("#unix-socket= does not work with TLS", "use redis://")

@@ -23,12 +23,22 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.probe_steps.connections import connect, try_tls_files
 from service_precheck.targets.options import credentials
+from service_precheck.targets.options.readiness import LINK, ROLE, SENTINEL
 from service_precheck.targets.options.security import TLS_OPTIONS_BESIDE_KEY
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, state
 from .client import Client, ServerError
-from .options import OPTIONS, check, checks_only_sentinel, database, notes, sentinel_login
+from .options import (
+    CLUSTER,
+    KEY,
+    OPTIONS,
+    check,
+    checks_only_sentinel,
+    database,
+    notes,
+    sentinel_login,
+)
 
 # The most redirections to follow for one key. A slot that moves between two nodes needs two.
 MAX_REDIRECTIONS = 3
@@ -40,7 +50,7 @@ _SENTINEL_LOGIN = (
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the server, or a sentinel's primary, meets the target's options."""
     try_tls_files(target, attempt)
-    if not target.text("sentinel"):
+    if not target[SENTINEL]:
         with connect(target, attempt) as connection:
             return ready(_check_server(target, Client(connection), target.host))
     # A sentinel that is down proves nothing about the primary.
@@ -49,7 +59,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     with connection:
         host, port = _ask_sentinel(target, Client(connection))
     sentinel = f"sentinel {connection.peer}"
-    role = f"the primary of {printable(target.text('sentinel'), 60)}"
+    role = f"the primary of {printable(target[SENTINEL], 60)}"
     try:
         with connect(target, attempt, host, port, listed_by=sentinel) as connection:
             proof = _check_server(target, Client(connection), host)
@@ -74,14 +84,14 @@ def _ask_sentinel(target: Target, client: Client) -> tuple[str, int]:
         if login:
             _log_in(login, client)
         try:
-            return state.find_primary(client, target.text("sentinel"))
+            return state.find_primary(client, target[SENTINEL])
         except ServerError as error:
             # The target's login is for the primary. Most sentinels need none, so send it only if
             # the sentinel requires one and has none of its own.
             if error.code != "NOAUTH" or login or not _has_login(target):
                 raise
         _log_in(target, client)
-        return state.find_primary(client, target.text("sentinel"))
+        return state.find_primary(client, target[SENTINEL])
     except ServerError as error:
         verdict = errors.explain(error, client, (login or target).login_user).verdict
         if verdict.cause in (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED):
@@ -105,7 +115,7 @@ def _prove(target: Target, client: Client, host: str) -> list[str]:
             seen = "the credentials are for the primary, whose name is unknown"
             raise cannot_log_in(seen, "add #sentinel=NAME")
         return [state.check_sentinel(client)]
-    role = "primary" if target.text("sentinel") else target.text("role")
+    role = "primary" if target[SENTINEL] else target[ROLE]
     proofs = [_log_in(target, client)] if _has_login(target) else []
     if number := database(target):
         client.call("SELECT", str(number))
@@ -113,15 +123,15 @@ def _prove(target: Target, client: Client, host: str) -> list[str]:
     proofs += _ping(target, client, must_write=role == "primary")
     if role == "primary":
         proofs.append(_check_primary(target, client))
-    elif role or target.flag("link"):
-        proofs.append(state.check_replica(client, link=target.flag("link")))
-    if target.flag("cluster"):
+    elif role or target[LINK]:
+        proofs.append(state.check_replica(client, link=target[LINK]))
+    if target[CLUSTER]:
         proofs.append(state.check_cluster(client, every_slot=True))
-    if key := target.text("key"):
+    if key := target[KEY]:
         owner = _find_key(target, client, host)
         found = f"has the key {printable(key, 100)}"
         proofs.append(found if owner is client else f"redirects to {owner.peer}, which {found}")
-    elif role != "primary" and not target.flag("cluster"):
+    elif role != "primary" and not target[CLUSTER]:
         state.check_not_down(client)
     return proofs
 
@@ -134,7 +144,7 @@ def _ping(target: Target, client: Client, *, must_write: bool) -> list[str]:
         if error.code == "MISCONF" and not must_write:
             return [f"rejects writes for now ({printable(error.message, 100)})"]
         # `#role=primary` needs PING, because no other harmless command reports a failed save.
-        if not error.forbids_command or target.text("role") == "primary":
+        if not error.forbids_command or target[ROLE] == "primary":
             raise
         if _answers_read(client):
             return ["answers reads"]
@@ -164,7 +174,7 @@ def _check_primary(target: Target, client: Client) -> str:
     try:
         return state.check_primary(client)
     except ServerError as error:
-        if not error.forbids_command or target.text("role") == "primary":
+        if not error.forbids_command or target[ROLE] == "primary":
             raise
         return f"does not allow {error.command[0]}, so writes were not checked"
 
@@ -172,14 +182,14 @@ def _check_primary(target: Target, client: Client) -> str:
 def _find_key(target: Target, client: Client, host: str, redirections: int = 0) -> Client:
     """Return the client of the server that has the key. Follow the redirections of a cluster."""
     try:
-        reply = client.call("EXISTS", target.text("key"))
+        reply = client.call("EXISTS", target[KEY])
     except ServerError as error:
         if error.code not in ("MOVED", "ASK") or redirections == MAX_REDIRECTIONS:
             raise
         return _follow(target, client, error, host, redirections + 1)
     if reply == 0:
         doubt = state.why_outdated(client)
-        seen = f"{client.peer} has no key {printable(target.text('key'), 100)}{doubt}"
+        seen = f"{client.peer} has no key {printable(target[KEY], 100)}{doubt}"
         raise NotReady(Verdict(Cause.MISSING_OBJECT, seen, inconclusive=bool(doubt)))
     if reply != 1:
         raise client.unexpected("EXISTS", reply)
@@ -233,7 +243,7 @@ _REDIS = Scheme(
         Cause.UNSUPPORTED,
     ),
     gone=(*NOBODY, Cause.MISSING_OBJECT),
-    objects=("key",),
+    objects=(KEY,),
     query=(
         *("db", "virtual_host", "master_name", "sentinel_service_name"),
         *("ssl_cert_reqs", "ssl_check_hostname", "ssl_ca_certs", "ssl_certfile", "ssl_keyfile"),

@@ -29,22 +29,17 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.aws.sigv4 import Keys
 from service_precheck.net.http1 import Response, check_header
 from service_precheck.probe_steps import aws, connections
-from service_precheck.probe_steps.aws import AWS_IAM
 from service_precheck.system.files import secret_from_environment
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY
-from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
-from service_precheck.targets.values import VARIABLE
+from service_precheck.targets.options.security import AWS_IAM
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from .client import Client, ServerError, field, is_region, is_s3, quoted
 
 OPTIONS = (
     *security.CREDENTIAL_OPTIONS,
-    Option(
-        "session-token-env",
-        VARIABLE,
-        "an environment variable that contains the session token of temporary keys",
-    ),
+    security.SESSION_TOKEN_ENV,
     AWS_IAM,
     security.ON_AUTH_REFUSED,
     PROXY,
@@ -89,14 +84,14 @@ class Spec:
 
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
-    iam, user = target.flag("aws-iam"), target.login_user
+    iam, user = target[security.AWS_IAM], target.login_user
     yield from security.check_credentials(target, user_alone=iam, password_alone=iam)
     if iam and (user or not target.scheme.plain):
         yield InvalidInput(
             "#aws-iam needs TLS, and gets the access key from AWS's credential chain",
             "use s3s:// without a user",
         )
-    if target.text("session-token-env") and not (user or iam):
+    if target[security.SESSION_TOKEN_ENV] and not (user or iam):
         yield InvalidInput("#session-token-env= needs a user", "add #user=ACCESS_KEY")
     if target.query:
         yield InvalidInput(
@@ -131,11 +126,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _read_keys(target: Target, attempt: Attempt) -> Keys | None:
     """Return the keys of a target, or None if it has none. Raises NotReady."""
-    if target.flag("aws-iam"):
+    if target[security.AWS_IAM]:
         from service_precheck.net.aws import cache  # noqa: PLC0415 loads subprocess
 
         return cache.find_keys(attempt)
-    access, variable = target.login_user, target.text("session-token-env")
+    access, variable = target.login_user, target[security.SESSION_TOKEN_ENV]
     token = secret_from_environment(variable) if variable else ""
     return Keys(access, credentials.password(target), token) if access else None
 

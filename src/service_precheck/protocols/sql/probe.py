@@ -9,7 +9,7 @@ from urllib.parse import unquote_plus
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, blocked, invalid
-from service_precheck.core.secrets import keep_secret, printable, redacted
+from service_precheck.core.secrets import Password, keep_secret, printable, redacted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
@@ -19,14 +19,16 @@ from service_precheck.system.extras import SQL, Images, Requirement, dialect_rem
 from service_precheck.targets import dialects
 from service_precheck.targets.masking import secrets_in
 from service_precheck.targets.options import credentials
+from service_precheck.targets.options.schema import TABLE
 from service_precheck.targets.options.security import (
+    CA,
     CREDENTIAL_OPTIONS,
     LOGIN,
     ON_AUTH_REFUSED,
     check_credentials,
 )
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target, password_start
-from service_precheck.targets.values import LINE, TABLE, ValueKind
+from service_precheck.targets.values import LINE, ValueKind
 
 # Other packages' dialects often use one of these without installing it.
 _SHARED_DRIVERS = ("asyncpg", "fdb", "psycopg", "psycopg2", "pymysql", "pyodbc", "turbodbc")
@@ -99,7 +101,7 @@ def _check(target: Target) -> Iterator[InvalidInput]:
         # Only Django's backend unpacks it, and it often contains the settings for TLS.
         advice = "write each of its settings as a parameter of the URL"
         yield InvalidInput("the gate does not support ?extra_params=", advice)
-    elif target.text("ca") and _driver(target) != "mssql+pymssql":
+    elif target[CA] and _driver(target) != "mssql+pymssql":
         yield InvalidInput("#ca= is only for pymssql", "use the driver's own parameters for TLS")
     elif names & {"encrypt", "trustservercertificate"} and _driver(target) == "mssql+pymssql":
         advice = "start with sqlserver://HOST:PORT/ instead"
@@ -133,7 +135,7 @@ def _url(target: Target) -> str:
     return target.replace(
         scheme=target.scheme._replace(name=_driver(target)),
         user=target.login_user,
-        password=credentials.password(target),
+        password=Password(credentials.password(target)),
         path="" if target.path == "/" else target.path,
         given=(),
     ).spelled()
@@ -172,8 +174,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the driver logs in, and the ping, the tables and the query succeed."""
     if _has_nothing_to_check(target):
         return ready("SQLite has no server to wait for")
-    tables, query = target.texts("table"), target.text("query")
-    request = {"url": _url(target), "ca": target.text("ca"), "tables": tables, "query": query}
+    tables, query = target[TABLE], target[QUERY]
+    request = {"url": _url(target), "ca": target[CA], "tables": tables, "query": query}
     if port := _port(target):
         # This finds the exact cause, and needs no driver while the server is down.
         connect(target.host, port, attempt).close()
@@ -196,9 +198,15 @@ def _failure(target: Target, cause: Cause, message: str) -> Verdict:
     if cause == Cause.LOCAL:
         return Verdict(cause, seen, dialect_remedy(), final=True)
     hint = "the certificate may be untrusted or have another name; give its CA with #ca=PATH"
-    return Verdict(cause, seen, hint if cause == Cause.NOT_READY and target.text("ca") else "")
+    return Verdict(cause, seen, hint if cause == Cause.NOT_READY and target[CA] else "")
 
 
+QUERY = Option(
+    "query",
+    ValueKind("SQL", _read_query),
+    "a query that must return a row; a single NULL, false or 0 does not count",
+    "",
+)
 # Each dialect gets a copy with its own name.
 SCHEME = Scheme(
     "mssql",
@@ -211,16 +219,16 @@ SCHEME = Scheme(
     options=(
         *CREDENTIAL_OPTIONS,
         ON_AUTH_REFUSED,
-        Option("table", TABLE, "a table or view that the user can read: [SCHEMA.]NAME", many=True),
-        Option(
-            "query",
-            ValueKind("SQL", _read_query),
-            "a query that must return a row; a single NULL, false or 0 does not count",
+        TABLE.replace(meaning="a table or view that the user can read: [SCHEMA.]NAME"),
+        QUERY,
+        CA.replace(
+            kind=LINE,
+            meaning="for pymssql: require TLS, and trust this CA file, or `system`",
+            check=None,
         ),
-        Option("ca", LINE, "for pymssql: require TLS, and trust this CA file, or `system`"),
     ),
     gone=(*NOBODY, Cause.MISSING_OBJECT),
-    objects=("table", "query"),
+    objects=(TABLE, QUERY),
     query=("charset", "driver", "encryption", "service_name"),
     port=0,
     databases=True,

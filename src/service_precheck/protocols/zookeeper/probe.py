@@ -24,21 +24,24 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.probe_steps import connections, hosts
 from service_precheck.targets.options import credentials, security
+from service_precheck.targets.options.readiness import VOTERS
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
-from service_precheck.targets.values import NUMBER, TEXT, choice
+from service_precheck.targets.values import TEXT, choice
 
 from .client import ErrorCode, ServerError
 from .ensemble import EnsembleMember, SharedSession, find_servers
 
+MODE = Option(
+    "mode",
+    choice("any", "leader", "follower", "observer", "standalone"),
+    "the mode that the server must be in",
+    "any",
+)
+PATH = Option("path", TEXT, "a znode that must exist; you can also write it after the hosts", "")
 _OPTIONS = (
-    Option(
-        "mode",
-        choice("any", "leader", "follower", "observer", "standalone"),
-        "the mode that the server must be in",
-        "any",
-    ),
-    Option("voters", NUMBER, "how many voters (leaders and followers) of one ensemble must serve"),
-    Option("path", TEXT, "a znode that must exist; you can also write it after the hosts"),
+    MODE,
+    VOTERS,
+    PATH,
     *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     security.TLS,
@@ -60,7 +63,7 @@ SESSION_INTERVAL_SECONDS = 0.5
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if a server opens a session, `voters` servers share it, and the znode exists."""
     connections.try_tls_files(target, attempt)
-    voters = int(target.number("voters") or 0)
+    voters = target[VOTERS] or 0
     obstacles: list[Verdict] = []
     refusals: list[Verdict] = []
     serving: list[EnsembleMember] = []
@@ -97,7 +100,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _check_mode(target: Target, server: EnsembleMember, attempt: Attempt) -> None:
     """Raise NotReady unless the server serves in the mode that the target requires."""
-    mode, voters = target.text("mode"), target.number("voters")
+    mode, voters = target[MODE], target[VOTERS]
     server.find_mode(target, attempt)
     if not server.mode and (voters or mode != "any"):
         seen = f"{server} does not report its mode, because its whitelist lacks srvr"
@@ -167,7 +170,7 @@ def _explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:
 
 def znode(target: Target) -> str:
     """Return the path of the znode that a target names, or ""."""
-    return target.text("path") or ("" if target.path == "/" else percent_decoded(target.path))
+    return target[PATH] or ("" if target.path == "/" else percent_decoded(target.path))
 
 
 def _check(target: Target) -> Iterator[InvalidInput]:
@@ -175,8 +178,8 @@ def _check(target: Target) -> Iterator[InvalidInput]:
     yield from _check_path(target)
     if target.query:
         yield InvalidInput("a ZooKeeper target has no query", "remove the part after ?")
-    voters, count = int(target.number("voters") or 0), len(target.hosts)
-    if voters and target.text("mode") != "any":
+    voters, count = target[VOTERS] or 0, len(target.hosts)
+    if voters and target[MODE] != "any":
         problem = "#voters= counts all leaders and followers, so it cannot be combined with #mode="
         yield InvalidInput(problem, "remove one of them")
     # A host name may have the addresses of several servers.
@@ -191,7 +194,7 @@ def _check_path(target: Target) -> Iterator[InvalidInput]:
     """Apply the most important rules of ZooKeeper's `PathUtils.validatePath`."""
     path = znode(target) or "/"
     parts = path[1:].split("/")
-    if target.text("path") and target.path not in ("", "/"):
+    if target[PATH] and target.path not in ("", "/"):
         yield InvalidInput(
             "the target has two paths: after the hosts and as #path=", "remove one of them"
         )

@@ -17,6 +17,7 @@ from service_precheck.stack.model.objects.workloads import PROBES, Where, Worklo
 from service_precheck.stack.model.routing.localhost import late_listener
 from service_precheck.stack.model.start.startup import Link, Startup
 from service_precheck.targets.groups import skippable_leaves
+from service_precheck.targets.target import OPTIONAL
 
 from .findings import Finding, Level, Rule, about_guess, short_form
 
@@ -43,7 +44,7 @@ def check_local(workload: Workload, stack: Stack) -> Iterator[Finding]:
     if workload.pod.host_network:
         return
     for wait, target in required_targets(workload, stack):
-        if target.host not in LOCAL or target.flag("optional"):
+        if target.host not in LOCAL or target[OPTIONAL]:
             continue
         if late := late_listener(workload, wait.container, target.port):
             is_deadlock = late.is_known and target not in skippable_leaves(wait.node)

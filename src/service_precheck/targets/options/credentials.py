@@ -7,6 +7,7 @@ import base64
 
 from service_precheck.core.secrets import keep_secret
 from service_precheck.system.files import read_secret, secret_from_environment
+from service_precheck.targets.options.security import PASSWORD_ENV, PASSWORD_FILE
 from service_precheck.targets.target import Target
 
 
@@ -15,11 +16,11 @@ def password(target: Target) -> str:
 
     Raises NotReady (`local`) when the file or the variable has no usable value.
     """
-    if path := target.text("password-file"):
+    if path := target[PASSWORD_FILE]:
         return read_secret(path)
-    if name := target.text("password-env"):
+    if name := target[PASSWORD_ENV]:
         return secret_from_environment(name)
-    return target.password
+    return target.password.reveal()
 
 
 def basic(user: str, password: str) -> str:

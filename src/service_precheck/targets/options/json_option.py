@@ -16,4 +16,4 @@ def _json_rule(text: str) -> str:
 
 
 # A field of a JSON document, and perhaps the value that it must have.
-JSON = ValueKind("PATH:VALUE", _json_rule)
+JSON_RULE = ValueKind("PATH:VALUE", _json_rule)

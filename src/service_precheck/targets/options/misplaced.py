@@ -8,7 +8,7 @@ from collections.abc import Mapping
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets.target import Option, Scheme, password_start
+from service_precheck.targets.target import AnyOption, Scheme, password_start
 from service_precheck.targets.values import FLAG
 
 # Drivers have parameters with the names of these options.
@@ -71,7 +71,7 @@ def _is_option(pair: str, scheme: Scheme) -> bool:
     return bool(equals) or option.kind is FLAG
 
 
-def in_option(text: str, table: Mapping[str, Option]) -> InvalidInput | None:
+def in_option(text: str, table: Mapping[str, AnyOption]) -> InvalidInput | None:
     """Return the error if the text after one `#` contains a second option, or None."""
     name = text.partition("=")[0]
     is_secret = name in table and table[name].secret

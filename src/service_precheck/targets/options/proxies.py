@@ -44,6 +44,7 @@ PROXY = Option(
     "proxy",
     ValueKind("env|http://HOST:PORT", _read),
     "a proxy to connect through; env follows HTTPS_PROXY, HTTP_PROXY and NO_PROXY",
+    "",
     secret=True,
 )
 
@@ -85,6 +86,6 @@ def check_variables(target: Target, environment: Mapping[str, str], tls: bool) -
     """Raise UsageError if `#proxy=env` selects a variable with an invalid URL."""
     try:
         for host, port in target.hosts:
-            choose(target.text("proxy"), environment, host, port, tls)
+            choose(target[PROXY], environment, host, port, tls)
     except UsageError as error:
         raise UsageError(error.errors[0]._replace(part="#proxy=")) from None

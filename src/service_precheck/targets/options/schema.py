@@ -1,11 +1,11 @@
-"""The options for columns and privileges, which PostgreSQL and MySQL share."""
+"""The options for tables, columns and privileges, which PostgreSQL and MySQL share."""
 
 import re
 from collections.abc import Iterable
 
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import LINE, ValueKind, choice
+from service_precheck.targets.values import LINE, PATH, TABLE_NAME, ValueKind, choice
 
 
 def split_column(text: str) -> tuple[str, str]:
@@ -18,17 +18,37 @@ def split_column(text: str) -> tuple[str, str]:
     return found[1], found[2]
 
 
-def _read_column(text: str) -> object:
+def _read_column(text: str) -> str:
     split_column(text)
     return LINE.read(text)
 
 
 def _check_privilege(target: Target) -> Iterable[InvalidInput]:
-    if "insert" in target.texts("privilege") and not target.texts("table"):
+    if "insert" in target[PRIVILEGE] and not target[TABLE]:
         return (InvalidInput("#privilege=insert needs a table", "add #table=NAME"),)
     return ()
 
 
+TABLE = Option(
+    "table",
+    TABLE_NAME,
+    "a table or view that must exist and that the user may read: NAME or SCHEMA.NAME",
+    many=True,
+)
+MIGRATION = Option(
+    "migration",
+    ValueKind("ID", LINE.read),
+    "a migration that must have succeeded; later migrations do not matter",
+    many=True,
+    negatable=False,
+)
+MIGRATION_DIR = Option(
+    "migration-dir",
+    PATH,
+    "a folder with the application's migrations, which must all have succeeded",
+    many=True,
+    negatable=False,
+)
 COLUMN = Option(
     "column",
     ValueKind("TABLE.COLUMN", _read_column),

@@ -10,7 +10,7 @@ from contextlib import suppress
 
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.secrets import keep_secret
-from service_precheck.targets.target import Option, Target, enclosed
+from service_precheck.targets.target import AnyOption, Option, Target, enclosed
 from service_precheck.targets.values import (
     COUNT,
     FLAG,
@@ -26,9 +26,10 @@ from service_precheck.targets.values import (
 HARMLESS_HEADERS = frozenset(
     ("accept", "accept-language", "cache-control", "content-type", "host", "range", "user-agent")
 )
+REGION_PATTERN = r"[a-z-]+-\d+"
 
 
-def _has(target: Target, table: tuple[Option, ...]) -> bool:
+def _has(target: Target, table: tuple[AnyOption, ...]) -> bool:
     """Return True if the scheme has the whole table. With only some rows, it checks them itself."""
     return all(target.scheme.option(row.name) is row for row in table)
 
@@ -44,40 +45,38 @@ def _check_password_options(target: Target) -> Iterable[InvalidInput]:
     return check_credentials(target, user_alone=True, password_alone=True) if whole else ()
 
 
-TLS_OPTIONS = (
-    Option(
-        "ca",
-        PATH,
-        "a file of CA certificates to trust instead of the system's",
-        check=_check_tls_options,
-    ),
-    Option(
-        "server-name",
-        TEXT,
-        "the name that the certificate must contain, instead of the host; also sent to the server "
-        "(SNI)",
-    ),
-    Option("verify-ca", FLAG, "accept a certificate from #ca= for any name", False),
-    Option("min-days", COUNT, "how many more days the certificate must remain valid"),
-    Option(
-        "alpn",
-        TEXT,
-        "an application protocol to offer (ALPN); the server must choose one",
-        many=True,
-    ),
-    Option("cert", PATH, "a file with the client certificate (PEM)"),
-    Option(
-        "key",
-        PATH,
-        "a file with the client certificate's key (PEM); not needed if the certificate's file "
-        "contains it",
-    ),
-    Option("insecure", FLAG, "accept any certificate", False),
+CA = Option(
+    "ca",
+    PATH,
+    "a file of CA certificates to trust instead of the system's",
+    "",
+    check=_check_tls_options,
 )
+SERVER_NAME = Option(
+    "server-name",
+    TEXT,
+    "the name that the certificate must contain, instead of the host; also sent to the server "
+    "(SNI)",
+    "",
+)
+VERIFY_CA = Option("verify-ca", FLAG, "accept a certificate from #ca= for any name", False)
+MIN_DAYS = Option("min-days", COUNT, "how many more days the certificate must remain valid")
+ALPN = Option(
+    "alpn", TEXT, "an application protocol to offer (ALPN); the server must choose one", many=True
+)
+CERT = Option("cert", PATH, "a file with the client certificate (PEM)", "")
+KEY = Option(
+    "key",
+    PATH,
+    "a file with the client certificate's key (PEM); not needed if the certificate's file "
+    "contains it",
+    "",
+)
+INSECURE = Option("insecure", FLAG, "accept any certificate", False)
+TLS_OPTIONS = (CA, SERVER_NAME, VERIFY_CA, MIN_DAYS, ALPN, CERT, KEY, INSECURE)
+CERT_KEY = KEY.replace(name="cert-key")
 # The TLS options of schemes in which `key` means a key in the data.
-TLS_OPTIONS_BESIDE_KEY = tuple(
-    Option("cert-key", row.kind, row.meaning) if row.name == "key" else row for row in TLS_OPTIONS
-)
+TLS_OPTIONS_BESIDE_KEY = tuple(CERT_KEY if row is KEY else row for row in TLS_OPTIONS)
 # The TLS option of protocols that have no separate scheme for TLS.
 TLS = Option("tls", FLAG, "use TLS; every other TLS option implies this", False)
 # The TLS option of protocols that start without TLS and switch to it if the server offers it.
@@ -95,31 +94,64 @@ MIN_TLS = Option(
 )
 
 
-def _read_user(text: str) -> object:
+def _check_aws_iam(target: Target) -> Iterator[InvalidInput]:
+    if not target[AWS_IAM]:
+        if target.has(AWS_REGION):
+            yield InvalidInput("#aws-region= has no effect", "add #aws-iam")
+    elif target.has(AWS_REGION) and not re.fullmatch(REGION_PATTERN, target[AWS_REGION]):
+        yield InvalidInput("#aws-region= is not a region", "use a name like eu-central-1")
+    else:
+        problem = "#aws-iam logs in with a token, over verified TLS"
+        conflicts = (INSECURE, VERIFY_CA, UNIX_SOCKET, *PASSWORD_OPTIONS, SESSION_TOKEN_ENV)
+        for option in filter(target.is_set, conflicts):
+            yield InvalidInput(problem, f"remove #{option.name}")
+        if target.password:
+            yield InvalidInput(problem, "remove the password")
+
+
+AWS_IAM = Option("aws-iam", FLAG, "log in with AWS's credential chain", False, check=_check_aws_iam)
+AWS_REGION = Option("aws-region", TEXT, "the region for #aws-iam, if the host's name lacks it", "")
+
+
+def _read_user(text: str) -> str:
     # Some people write `user:password` as the value.
     keep_secret(text.partition(":")[2])
     return TEXT.read(text)
 
 
-USER = ValueKind("TEXT", _read_user)
-# The options of services that have a password, but no users.
-PASSWORD_OPTIONS = (
-    Option(
-        "password-file",
-        SECRET_PATH,
-        "a file that contains the password",
-        check=_check_password_options,
-    ),
-    Option("password-env", VARIABLE, "an environment variable that contains the password"),
+USER_NAME = ValueKind("TEXT", _read_user)
+PASSWORD_FILE = Option(
+    "password-file",
+    SECRET_PATH,
+    "a file that contains the password",
+    "",
+    check=_check_password_options,
 )
-CREDENTIAL_OPTIONS = (Option("user", USER, "the user to log in as"), *PASSWORD_OPTIONS)
-TOKEN_FILE = Option("token-file", SECRET_PATH, "a file with a bearer token to log in with")
+PASSWORD_ENV = Option(
+    "password-env", VARIABLE, "an environment variable that contains the password", ""
+)
+# The options of services that have a password, but no users.
+PASSWORD_OPTIONS = (PASSWORD_FILE, PASSWORD_ENV)
+USER = Option("user", USER_NAME, "the user to log in as", "")
+CREDENTIAL_OPTIONS = (USER, *PASSWORD_OPTIONS)
+TOKEN_FILE = Option("token-file", SECRET_PATH, "a file with a bearer token to log in with", "")
 ON_AUTH_REFUSED = Option(
     "on-auth-refused",
     choice("wait", "fail"),
     "wait: keep retrying, with increasing delays; fail: stop at the first refused login, "
     "and never skip the login",
     "wait",
+)
+# The schemes with these options supply their own kinds of values.
+MECHANISM = Option("mechanism", TEXT, "the login mechanism", "")
+HEADER_FILE = Option("header-file", TEXT, "a header whose value is in a file", many=True)
+METADATA_FILE = Option("metadata-file", TEXT, "metadata whose value is in a file", many=True)
+UNIX_SOCKET = Option("unix-socket", PATH, "a Unix socket to connect to instead of the host", "")
+SESSION_TOKEN_ENV = Option(
+    "session-token-env",
+    VARIABLE,
+    "an environment variable that contains the session token of temporary keys",
+    "",
 )
 # Ready verdicts contain this text if the target has no credentials.
 NO_LOGIN = "no credentials given"
@@ -154,13 +186,13 @@ def check_credentials(
     the scheme has no option `user`, the password needs no user, and a user before the host is an
     error.
     """
-    if target.scheme.option("user") is None:
+    if not target.scheme.has(USER):
         user, password_alone = "", True
         if target.user:
             yield InvalidInput("this service has no users", "write only :PASSWORD@ before the host")
     else:
         user = target.login_user
-        if target.user and target.text("user"):
+        if target.user and target[USER]:
             yield InvalidInput(
                 "the target has a user before the host and in #user=", "keep one of them"
             )
@@ -173,7 +205,7 @@ def check_credentials(
         yield USER_ALONE
     if not user.isprintable():
         yield InvalidInput("the user contains a character that is not printable", "remove it")
-    if not target.password.isprintable():
+    if not target.password.reveal().isprintable():
         yield InvalidInput(
             "the password contains a line break or another character that is not printable",
             "pass it with #password-env=NAME, or remove the character if it does not belong there",
@@ -182,7 +214,7 @@ def check_credentials(
 
 def _password_sources(target: Target) -> list[str]:
     """Return the words for each place in which a target has a password."""
-    sources = [f"#{name}=" for name in ("password-file", "password-env") if target.text(name)]
+    sources = [f"#{option.name}=" for option in PASSWORD_OPTIONS if target[option]]
     if target.password:
         sources.append("the password")
     return sources
@@ -196,70 +228,72 @@ def note_unchecked_database(target: Target, kind: str = "database") -> tuple[str
     return (f"{note}; to check both, add {LOGIN}",)
 
 
-def check_needs_credentials(target: Target, names: tuple[str, ...]) -> Iterable[InvalidInput]:
-    """Return an error for each option in `names` that the target has, if it has no credentials."""
+def check_needs_credentials(
+    target: Target, options: tuple[AnyOption, ...]
+) -> Iterable[InvalidInput]:
+    """Return an error for each of the `options` that the target has, if it has no credentials."""
     if target.login_user or target.password:
         return ()
     given = []
-    for name in names:
-        if target.flag(name):
-            given.append(f"#{name}")
-        elif target.option(name):
-            given.append(f"#{name}=")
+    for option in options:
+        if target[option] is True:
+            given.append(f"#{option.name}")
+        elif target[option]:
+            given.append(f"#{option.name}=")
     missing = "#user=NAME" if target.has_password() else LOGIN
     return tuple(InvalidInput(f"{what} needs a user", f"add {missing}") for what in given)
 
 
 def check_data_key(target: Target) -> Iterable[InvalidInput]:
     """Return an error if `#key=` seems to name the certificate's key."""
-    is_file = re.fullmatch(r"/.*\.(key|pem)", target.text("key"))
-    if is_file and target.text("cert") and not target.text("cert-key"):
+    is_file = re.fullmatch(r"/.*\.(key|pem)", target[KEY])
+    if is_file and target[CERT] and not target[CERT_KEY]:
         advice = "write #cert-key= instead of #key=, or write both if you do mean the data"
         return (InvalidInput("#key= names a key in the data, not the certificate's key", advice),)
     return ()
 
 
-def cert_key_option(target: Target) -> str:
-    """Return the name of the option for the certificate's key."""
-    return "key" if target.scheme.option("cert-key") is None else "cert-key"
+def cert_key_option(target: Target) -> Option[str]:
+    """Return the option for the certificate's key."""
+    return CERT_KEY if target.scheme.has(CERT_KEY) else KEY
 
 
 def wants_tls(target: Target) -> bool:
     """Return True if the scheme, `#tls` or another TLS option requires TLS."""
     if target.scheme.plain:
         return True
-    if target.scheme.option("tls") is None:
+    if not target.scheme.has(TLS):
         return False
-    if target.option("tls") in (True, "require"):
+    if target[TLS] is True or target[STARTTLS] == "require":
         return True
-    names = {option.name for option in TLS_OPTIONS} - {"key"}
-    names |= {cert_key_option(target), "aws-iam"}
-    return any(name in names and value is not False for name, value in target.given)
+    options = TLS_OPTIONS_BESIDE_KEY if target.scheme.has(CERT_KEY) else TLS_OPTIONS
+    return any(map(target.is_set, (*options, AWS_IAM)))
 
 
 def check_tls_choice(target: Target) -> Iterator[InvalidInput]:
     """Return what is wrong with the TLS options of a target, including `#tls`."""
-    mode = dict(target.given).get("tls")
+    mode = dict(target.given).get(TLS.name)
     if mode in (False, "off", "prefer") and wants_tls(target):
-        other = "#aws-iam" if ("aws-iam", True) in target.given else "another TLS option"
+        other = "#aws-iam" if target.is_set(AWS_IAM) else "another TLS option"
         if mode == "prefer":
             message = f"#tls=prefer does not check the certificate, but {other} does"
             yield InvalidInput(message, "remove #tls=prefer")
         else:
             yield InvalidInput(f"#tls= turns TLS off, but {other} needs it", "remove one of them")
         return
-    if target.text(cert_key_option(target)) and not target.text("cert"):
-        yield InvalidInput(f"#{cert_key_option(target)}= needs a certificate", "add #cert=PATH")
-    if target.flag("insecure") and target.text("ca"):
+    key = cert_key_option(target)
+    if target[key] and not target[CERT]:
+        yield InvalidInput(f"#{key.name}= needs a certificate", "add #cert=PATH")
+    if target[INSECURE] and target[CA]:
         yield InvalidInput("#insecure accepts any certificate, so #ca= has no effect", "remove one")
-    if target.is_set("verify-ca") and not target.text("ca"):
+    if target.is_set(VERIFY_CA) and not target[CA]:
         yield InvalidInput("#verify-ca needs your own certificate authority", "add #ca=PATH")
-    name = target.text("server-name")
+    name = target[SERVER_NAME]
     if not (name.isascii() and name.isprintable()) or name.startswith(".") or len(name) > 253:
         yield InvalidInput(
             "#server-name= is neither a name nor an address", "use the name in ASCII"
         )
-    if any(not text.isascii() or len(text) > 255 or "," in text for text in target.texts("alpn")):
+    if any(not text.isascii() or len(text) > 255 or "," in text for text in target[ALPN]):
         yield InvalidInput(
             "#alpn= takes one ASCII name (255 bytes)", "write #alpn=h2#alpn=http/1.1"
         )

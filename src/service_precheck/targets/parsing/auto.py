@@ -5,24 +5,14 @@ from typing import NoReturn
 
 from service_precheck.core.errors import invalid
 from service_precheck.targets.groups import AUTO, Node, is_auto
-from service_precheck.targets.masking import mask
-from service_precheck.targets.target import Form, Option, Scheme, Target
-from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT
+from service_precheck.targets.options.auto import FILE, IGNORE
+from service_precheck.targets.target import OPTIONAL, TIMEOUT, Form, Scheme, Target
 
 from .option_reader import read_options
 
 
 def _probe(*_: object) -> NoReturn:
     raise AssertionError("the caller must replace auto with the targets that it finds")
-
-
-class _Pattern(Option):
-    """An option in which people may paste a variable's value instead of its name."""
-
-    def shown(self, value: object) -> str:
-        """Return a pattern, or only the harmless start of a URL or a connection string."""
-        text = str(value)
-        return mask(text) if set(text) & set("@=?") else text
 
 
 SCHEME = Scheme(
@@ -33,22 +23,13 @@ SCHEME = Scheme(
     not_proves="that they accept the application's credentials, because the gate sends none",
     example="auto#ignore=REDIS_HOST",
     options=(
-        _Pattern(
-            "ignore", TEXT, "a variable, HOST or HOST:PORT to drop; * is a wildcard", many=True
+        IGNORE,
+        FILE,
+        TIMEOUT.replace(
+            meaning="start without a server after this long (default: 1m for Redis and "
+            "Memcached, 3m for others, and never with --timeout)"
         ),
-        Option(
-            "file",
-            PATH,
-            "also read this YAML, JSON, TOML, INI, properties or dotenv file",
-            many=True,
-        ),
-        Option(
-            "timeout",
-            DURATION,
-            "start without a server after this long (default: 1m for Redis and Memcached, 3m for "
-            "others, and never with --timeout)",
-        ),
-        Option("optional", FLAG, "report the servers, but do not wait for them", False),
+        OPTIONAL.replace(meaning="report the servers, but do not wait for them"),
     ),
     common=(),
 )
@@ -58,10 +39,10 @@ def read(text: str) -> Target:
     """Return the target for `auto#OPTION=VALUE`. Raises UsageError."""
     _, *options = text.split("#")
     target = Target(SCHEME, host=AUTO, bare=True, given=read_options(options, SCHEME))
-    if any(set(pattern) & set(", \n") for pattern in target.texts("ignore")):
+    if any(set(pattern) & set(", \n") for pattern in target[IGNORE]):
         advice = "repeat the option, as in auto#ignore=REDIS_HOST#ignore=old-db"
         raise invalid("#ignore= takes one variable or host", advice, part="#ignore=")
-    if any("://" in path for path in target.texts("file")):
+    if any("://" in path for path in target[FILE]):
         raise invalid("#file= cannot read a URL", "write the path of a file", part="#file=")
     return target
 

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from service_precheck.core.errors import InvalidInput
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import Option
+from service_precheck.targets.target import AnyOption
 from service_precheck.targets.values import FLAG
 
 # The commands of these tools may consist of valid targets, such as "nslookup db". Other commands
@@ -152,7 +152,7 @@ def foreign_start(operands: Sequence[Operand]) -> InvalidInput | None:
     return None
 
 
-def option_advice(name: str, table: Sequence[Option], *, takes_targets: bool) -> str:
+def option_advice(name: str, table: Sequence[AnyOption], *, takes_targets: bool) -> str:
     """Return what to write instead of another tool's option, or ""."""
     shapes = {option.name: option.kind.shape for option in table}
     if name == "--json" and "json" in shapes.get("output", ""):

@@ -22,8 +22,8 @@ from service_precheck.targets.groups import (
     map_leaves,
 )
 from service_precheck.targets.masking import for_display, redacted, secrets_in
-from service_precheck.targets.options.security import LOGIN
-from service_precheck.targets.target import MAX_TARGET_LENGTH, Given, Target
+from service_precheck.targets.options.security import LOGIN, UNIX_SOCKET
+from service_precheck.targets.target import MAX_TARGET_LENGTH, NAME, Given, Target
 
 from . import variables
 from .group_reader import GroupReader
@@ -143,7 +143,7 @@ def _reject_programs(node: Node) -> None:
 def _check_files(node: Node) -> None:
     """Raise UsageError for an error in the files and sockets that a target names."""
     for target in leaves(node):
-        if not HAS_UNIX_SOCKETS and (target.scheme.name == "unix" or target.is_set("unix-socket")):
+        if not HAS_UNIX_SOCKETS and (target.scheme.name == "unix" or target.is_set(UNIX_SOCKET)):
             raise invalid("the gate cannot use Unix sockets on Windows", "connect to a TCP port")
         for option in target.given_options:
             if option.read_files is None:
@@ -258,7 +258,7 @@ def _with_distinct_names(members: list[Node]) -> tuple[Node, ...]:
     common: dict[str, Given] = {}
     for member in members:
         for leaf in leaves(member):
-            if not leaf.text("name"):
+            if not leaf[NAME]:
                 address = leaf.address()
                 so_far = common.get(address, leaf.given)
                 common[address] = tuple(pair for pair in so_far if pair in leaf.given)

@@ -16,7 +16,8 @@ from service_precheck.targets.groups import (
     from_member,
     map_leaves,
 )
-from service_precheck.targets.target import COMMON, OUTERMOST, Target
+from service_precheck.targets.options.readiness import ABSENT
+from service_precheck.targets.target import COMMON, OUTERMOST, SUCCESSES, Target
 
 from .option_reader import read_options
 from .variables import REFERENCE
@@ -74,7 +75,7 @@ class GroupReader:
         options = _first_member(self._rest) if depth else self._rest
         self._rest = self._rest.removeprefix(options)
         _, *texts = self._expand(f"#{options.rstrip()}").split("#")
-        return group._replace(given=read_options(texts, None))
+        return group.replace(given=read_options(texts, None))
 
     def _members(self, kind: GroupKind, depth: int, *, negated: bool) -> tuple[Node, ...]:
         """Read members up to the closing parenthesis."""
@@ -186,22 +187,22 @@ def _negated(target: Target, text: str) -> Target:
     for option in target.given_options:
         if not option.negatable:
             raise invalid(f"#{option.name}= does not work in not()", "remove not()", part=text)
-    count = len({(name, repr(value)) for name, value in target.given if name in scheme.objects})
+    objects = {option.name for option in scheme.objects}
+    count = len({(name, repr(value)) for name, value in target.given if name in objects})
     if count > 1:
         message = (
             f"the target names {count} objects, so not() would be ready as soon as one is gone"
         )
         advice = "write one target for each object, and put them in not(any(A, B))"
         raise invalid(message, advice, part=text)
-    if (target.number("successes") or 1) > 1:
+    if target[SUCCESSES] > 1:
         message = "#successes has no effect in not(), which is ready once its target is gone"
         raise invalid(message, "remove #successes", part=text)
-    if not flag or target.flag(flag):
+    if not flag or target[flag]:
         return target
-    others = (pair for pair in target.given if pair[0] != flag)
-    target = target.replace(given=(*others, (flag, True)))
+    target = target.with_option(flag, True)
     if errors := scheme.errors(target):
-        problem = f"not() implies #{flag}, but {errors[0].problem}"
+        problem = f"not() implies #{flag.name}, but {errors[0].problem}"
         raise invalid(problem, "remove not(), or remove the other options", part=text)
     return target
 
@@ -280,7 +281,7 @@ def _what_it_checks(node: Node) -> object:
 def can_be_gone(node: Node) -> bool:
     """Return True if verdicts can ever prove that a target or a group is gone."""
     if isinstance(node, Target):
-        has_absent = node.scheme.option("absent") is not None and node.flag("absent")
+        has_absent = node.scheme.option("absent") is not None and node[ABSENT]
         return bool(node.gone) and not has_absent
     if node.kind == GroupKind.NOT:
         return True

@@ -12,7 +12,7 @@ from service_precheck.system import extras
 from service_precheck.targets import dialects, schemes
 from service_precheck.targets.groups import AUTO, GroupKind
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import COMMON, Form, Option, Scheme
+from service_precheck.targets.target import COMMON, AnyOption, Form, Scheme
 from service_precheck.targets.values import FLAG
 
 from . import foreign_schemes
@@ -197,7 +197,9 @@ def _meant_scheme(name: str, names: tuple[str, ...]) -> str:
     return closest(name, dialects.KNOWN, 0.9)
 
 
-def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None) -> InvalidInput:
+def unknown_option(
+    text: str, table: Mapping[str, AnyOption], scheme: Scheme | None
+) -> InvalidInput:
     """Return the problem of an option that is not in the table. A group has no `scheme`."""
     name = re.split("[=:]", text, maxsplit=1)[0]
     owner = "a group"
@@ -215,7 +217,7 @@ def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None
     return InvalidInput(message, advice, part=f"#{text}", kind=ErrorKind.UNKNOWN_OPTION)
 
 
-def _option_advice(name: str, table: Mapping[str, Option], scheme: Scheme | None) -> str:
+def _option_advice(name: str, table: Mapping[str, AnyOption], scheme: Scheme | None) -> str:
     """Return what to write instead of an unknown option, or "" if it resembles nothing."""
     name = name.lower().replace("_", "-")
     if re.fullmatch("(expect(ed)?|response)-?headers?", name):
@@ -239,7 +241,7 @@ def _option_advice(name: str, table: Mapping[str, Option], scheme: Scheme | None
     return _did_you_mean(table[similar]) if similar else ""
 
 
-def _did_you_mean(option: Option) -> str:
+def _did_you_mean(option: AnyOption) -> str:
     if option.kind is FLAG:
         return f"did you mean #{option.name}?"
     return f"did you mean #{option.name}={option.kind.shape}?"

@@ -10,8 +10,8 @@ from service_precheck.targets.groups import GROUP_OPTIONS
 from service_precheck.targets.options import misplaced
 from service_precheck.targets.target import (
     COMMON,
+    AnyOption,
     Given,
-    Option,
     Scheme,
     password_start,
     swallows_target,
@@ -68,7 +68,7 @@ def _check_combination(given: dict[str, object]) -> None:
         )
 
 
-def _read_values(option: Option, text: str) -> tuple[object, ...]:
+def _read_values(option: AnyOption, text: str) -> tuple[object, ...]:
     name, equals, encoded = text.partition("=")
     expected = f"write #{name}={option.kind.shape}"
     if not equals and option.kind.shape != FLAG.shape:

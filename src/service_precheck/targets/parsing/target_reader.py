@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, origin
-from service_precheck.core.secrets import Secrets
+from service_precheck.core.secrets import Password, Secrets
 from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
 from service_precheck.system import extras
 from service_precheck.system.environment import secret_problem
@@ -188,7 +188,7 @@ def _with_url(target: Target, authority: str, tail: str) -> Target:
     user, _, password = map(decode, userinfo.partition(":"))
     if not path:
         path = "/"
-    return target.replace(path=path, query=query, user=user, password=password)
+    return target.replace(path=path, query=query, user=user, password=Password(password))
 
 
 def _with_hosts(target: Target, where: str, tail: str) -> Target:
@@ -264,7 +264,7 @@ def _split_host(where: str, expected: str) -> tuple[str, str]:
 
 def _missing_secrets(target: Target, environment: Mapping[str, str]) -> Iterator[InvalidInput]:
     """Yield a problem for each secret that a probe could not get."""
-    if target.password == "***":  # noqa: S105
+    if target.password.reveal() == "***":
         yield InvalidInput(
             "the password is ***, so it was probably masked",
             "write the real password (in SQLAlchemy, url.render_as_string(hide_password=False))",

@@ -12,6 +12,8 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.targets.options.dns import SERVER, TYPE
+from service_precheck.targets.options.readiness import MIN
 from service_precheck.targets.target import Target
 
 
@@ -54,11 +56,11 @@ def _saves_address(edge: Edge, stack: Stack) -> bool:
 def _needed_addresses(edge: Edge) -> int:
     """Return how many addresses the cluster's DNS server must return for a host."""
     target = _awaited_name(edge)
-    if target is None or target.option("server"):
+    if target is None or target[SERVER]:
         return 1
-    if target.text("type") not in ("", "A", "AAAA"):
+    if target[TYPE] not in ("", "A", "AAAA"):
         return 1
-    return int(target.number("min") or 1)
+    return target[MIN] or 1
 
 
 def _awaited_name(edge: Edge) -> Target | None:

@@ -13,6 +13,7 @@ from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.names.spelling import lookalikes
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.targets.groups import Node, may_start_without
+from service_precheck.targets.target import OPTIONAL, TIMEOUT
 
 
 def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
@@ -77,9 +78,9 @@ def _native_ports(found: GateCall, workload: Workload) -> Iterator[Finding]:
 
 def _gives_up(node: Node) -> bool:
     """Return True if the timeout of a target or a group makes the gate fail."""
-    if node.option("optional") or may_start_without(node):
+    if node[OPTIONAL] or may_start_without(node):
         return False
-    return node.option("timeout") is not None
+    return node[TIMEOUT] is not None
 
 
 def _timeout(found: GateCall, workload: Workload) -> Iterator[Finding]:

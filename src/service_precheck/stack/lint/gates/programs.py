@@ -13,6 +13,7 @@ from service_precheck.stack.model.needs.waits import targets_of
 from service_precheck.stack.shell.script import SHELLS
 from service_precheck.system.extras import FULL_IMAGE, Images
 from service_precheck.targets.groups import skippable_leaves
+from service_precheck.targets.target import OPTIONAL
 
 # Another name, or a tag such as `1.0-psql`, may belong to an image with more programs.
 _OWN_IMAGE = re.compile(
@@ -66,7 +67,7 @@ def _missing_programs(found: GateCall, container: ResolvedContainer) -> Iterator
 def _needed_programs(found: GateCall, words: list[str]) -> Iterator[str]:
     """Yield the programs of required `exec:` targets, and the one after `--`."""
     for node in found.targets:
-        if node.option("optional"):
+        if node[OPTIONAL]:
             continue
         for target in targets_of(node):
             if target.scheme.name == "exec" and target not in skippable_leaves(node):

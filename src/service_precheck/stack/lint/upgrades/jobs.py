@@ -15,9 +15,9 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
-from service_precheck.targets.target import Target
+from service_precheck.targets.target import ON_TIMEOUT, TIMEOUT, Target
 
-from .requirements import RequiredTarget, with_option
+from .requirements import RequiredTarget
 
 # This is half of a Deployment's default progress deadline.
 _TIMEOUT_SECONDS = 300.0
@@ -96,9 +96,9 @@ def _has_delete_policy(job: Workload, hook: str, policy: str) -> bool:
 
 
 def _with_timeout(target: Target) -> Target:
-    if not target.option("timeout"):
-        target = with_option(target, "timeout", _TIMEOUT_SECONDS)
-    return with_option(target, "on-timeout", "start")
+    if not target[TIMEOUT]:
+        target = target.with_option(TIMEOUT, _TIMEOUT_SECONDS)
+    return target.with_option(ON_TIMEOUT, "start")
 
 
 def _wait_for_result(job: Workload | None, client: Workload, stack: Stack) -> str:

@@ -14,17 +14,19 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import services_of
 from service_precheck.targets.groups import as_member
+from service_precheck.targets.options.kube import ALL
+from service_precheck.targets.options.readiness import BROKERS, MIN, MIN_MEMBERS, VOTERS
 from service_precheck.targets.target import OUTERMOST, Target
 
-from .requirements import RequiredTarget, with_option, without_options
+from .requirements import RequiredTarget
 
 # The option with which each scheme counts members.
 _COUNTS = {
-    "dns": "min",
-    "kafka": "brokers",
-    "kube": "min",
-    "mongodb": "min-members",
-    "zookeeper": "voters",
+    "dns": MIN,
+    "kafka": BROKERS,
+    "kube": MIN,
+    "mongodb": MIN_MEMBERS,
+    "zookeeper": VOTERS,
 }
 
 
@@ -60,13 +62,13 @@ def check_count(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
     """Yield a warning if an option such as `#voters=` counts every member."""
     target = required.target
     option = _COUNTS.get(target.scheme.name)
-    if option is None or ("all", True) in target.given:
+    if option is None or target.is_set(ALL):
         return
     server = required.server(stack)
     if server is None or server == required.client:
         return
-    if target.number(option) == server.replicas and is_quorum(server, stack):
-        safe = with_option(target, option, majority(server.replicas))
+    if target[option] == server.replicas and is_quorum(server, stack):
+        safe = target.with_option(option, majority(server.replicas))
         yield quorum_warning(required, server.name, server.replicas, safe)
 
 
@@ -112,5 +114,4 @@ def _always_resolves(required: RequiredTarget, stack: Stack) -> bool:
 
 
 def _in_group(required: RequiredTarget) -> str:
-    outermost = (option.name for option in OUTERMOST)
-    return as_member(str(without_options(required.target, *outermost)))
+    return as_member(str(required.target.without(*OUTERMOST)))

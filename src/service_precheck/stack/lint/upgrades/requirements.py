@@ -16,7 +16,8 @@ from service_precheck.stack.model.objects.workload_kinds import Lifetime, worklo
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selected, servers
 from service_precheck.targets.groups import GroupKind, Node, may_start_without
-from service_precheck.targets.target import Target
+from service_precheck.targets.options.readiness import ABSENT
+from service_precheck.targets.target import OPTIONAL, Target
 
 
 @dataclass(frozen=True)
@@ -91,7 +92,7 @@ def unlimited_waits(workload: Workload, stack: Stack) -> Iterator[RequiredTarget
 
 
 def _indispensable(node: Node) -> Iterator[Target]:
-    if node.option("optional") or may_start_without(node):
+    if node[OPTIONAL] or may_start_without(node):
         return
     if isinstance(node, Target):
         yield node
@@ -104,15 +105,4 @@ def _needs_something_here(target: Target) -> bool:
     """Return False if a target waits for a deletion, or for objects in another cluster."""
     if target.scheme.name != "kube":
         return True
-    return not target.flag("absent") and not names_cluster(target)
-
-
-def with_option(target: Target, name: str, value: object) -> Target:
-    """Return a target in which an option has this value."""
-    return target.replace(given=(*without_options(target, name).given, (name, value)))
-
-
-def without_options(target: Target, *names: str) -> Target:
-    """Return a target that lacks some options."""
-    kept = tuple((name, value) for name, value in target.given if name not in names)
-    return target.replace(given=kept)
+    return not target[ABSENT] and not names_cluster(target)

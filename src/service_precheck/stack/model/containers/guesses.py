@@ -11,6 +11,7 @@ from service_precheck.discovery.values import Skip
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
+from service_precheck.targets.options.auto import FILE
 from service_precheck.targets.target import Target
 
 from .resolved import ResolvedContainer
@@ -24,7 +25,7 @@ def guessed_targets(
 ) -> list[Node]:
     """Return the targets and groups that `auto` would add to the written ones."""
     settings: dict[str, str] = {}
-    for path in auto.texts("file"):
+    for path in auto[FILE]:
         with suppress(Skip):
             settings |= settings_in(gate.files.get(path, ""), path)
     # A variable overrides a file, even if the manifests do not show its value.
@@ -44,4 +45,4 @@ def at_offered_port(node: Node, namespace: str, stack: Stack) -> Node:
         return node
     service = service_at(targets[0].host, namespace, stack)
     offered = [target for target in targets if service and target.port in service.ports]
-    return node._replace(members=tuple(offered or targets[:1]))
+    return node.replace(members=tuple(offered or targets[:1]))

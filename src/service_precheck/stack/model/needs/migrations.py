@@ -17,13 +17,14 @@ from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.groups import Node, skippable_leaves
-from service_precheck.targets.target import Target
+from service_precheck.targets.options.schema import COLUMN, MIGRATION, MIGRATION_DIR
+from service_precheck.targets.target import OPTIONAL, Target
 
 from .edges import address_edges
 from .waits import ContainerWait, required_targets
 
 _MIGRATES = re.compile(r"migrat|flyway|liquibase|alembic|db[-_: ](prepare|sync|upgrade)")
-_SCHEMA_OPTIONS = ("column", "migration", "migration-dir")
+_SCHEMA_OPTIONS = (COLUMN, MIGRATION, MIGRATION_DIR)
 _SQL_URL = re.compile(
     r"(?:postgres|mysql|mariadb)[\w+]{0,20}://(?:[^\s/]*@)?(?P<host>[\w.-]+)(?::\d+)?/(?P<name>[\w-]+)"
 )
@@ -52,7 +53,7 @@ def is_migration(workload: Workload) -> bool:
 
 def waits_for_schema(node: Node) -> bool:
     """Return True for a target that only a migration can make ready."""
-    return isinstance(node, Target) and any(name in _SCHEMA_OPTIONS for name, _ in node.given)
+    return isinstance(node, Target) and any(map(node.has, _SCHEMA_OPTIONS))
 
 
 def awaited_migrations(
@@ -88,7 +89,7 @@ def _schema_waits(client: Workload, stack: Stack) -> Iterator[tuple[ContainerWai
 
 
 def _blocks_until_migrated(target: Target, group: Node) -> bool:
-    if target.flag("optional") or group.option("optional"):
+    if target[OPTIONAL] or group[OPTIONAL]:
         return False
     return waits_for_schema(target) and target not in skippable_leaves(group)
 

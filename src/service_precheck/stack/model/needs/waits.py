@@ -36,7 +36,7 @@ from service_precheck.stack.shell.waits import (
     waits_of,
 )
 from service_precheck.targets.groups import GroupKind, Node, leaves
-from service_precheck.targets.target import Target
+from service_precheck.targets.target import OPTIONAL, Target
 
 from .evidence import Evidence, Origin
 from .mentions import Mentions, targets_at
@@ -268,7 +268,7 @@ def _strongest(found: list[ContainerWait]) -> Iterator[ContainerWait]:
 
 def wanted_targets(node: Node, *, is_required: bool = True) -> Iterator[tuple[Target, bool]]:
     """Yield each target that should be ready, with False if it is optional."""
-    is_required = is_required and not node.option("optional")
+    is_required = is_required and not node[OPTIONAL]
     if isinstance(node, Target):
         yield node, is_required
     elif node.kind is not GroupKind.NOT:

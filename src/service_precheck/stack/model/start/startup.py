@@ -31,7 +31,8 @@ from service_precheck.stack.model.routing.faults import NoSuchPod, OtherServiceN
 from service_precheck.stack.model.routing.route import Outside, Route, route
 from service_precheck.stack.model.routing.selectors import ALL_NAMESPACES, selected, servers
 from service_precheck.targets.groups import GroupKind, Node, may_start_without, skippable_leaves
-from service_precheck.targets.target import Target
+from service_precheck.targets.options.kube import SELECTOR
+from service_precheck.targets.target import OPTIONAL, Target
 
 from .membership import health_checks, release_of
 from .orders import Order, orders
@@ -227,7 +228,7 @@ class Startup:
 
     def _of_node(self, node: Node, wait: ContainerWait, workload: Workload) -> Need:
         """Return what a target or a group needs, as far as the stack shows it."""
-        if node.option("optional"):
+        if node[OPTIONAL]:
             return _MET
         if not isinstance(node, Target):
             members = [self._of_node(member, wait, workload) for member in node.members]
@@ -245,7 +246,7 @@ class Startup:
                 return _MET
 
     def _of_object(self, target: Target, workload: Workload) -> Need:
-        if target.text("selector"):
+        if target[SELECTOR]:
             return _any_of(self._selected(target, workload))
         found = object_of(target, workload, self.stack)
         if isinstance(found, Service):

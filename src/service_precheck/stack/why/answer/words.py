@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from service_precheck.targets.options.kube import SELECTOR
 from service_precheck.targets.target import Target
 
 # A sentence lists at most this many names.
@@ -16,7 +17,7 @@ def described(target: Target) -> str:
         if not hosts:
             return target.address()
         return hosts
-    if selector := target.text("selector"):
+    if selector := target[SELECTOR]:
         return f"{target.path} with {selector}"
     return target.path
 

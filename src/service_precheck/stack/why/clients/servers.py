@@ -23,6 +23,7 @@ from service_precheck.stack.why.reading.containers import (
 from service_precheck.stack.why.reading.destinations import ready_pods_in
 from service_precheck.stack.why.traffic.ports import has_readiness_probe, not_listening, wrong_port
 from service_precheck.stack.why.traffic.services import has_only_replicas
+from service_precheck.targets.options.readiness import MIN
 from service_precheck.targets.target import Target
 
 from .causes import (
@@ -63,7 +64,7 @@ def _too_few_replicas(waiter: LiveWaiter, attempt: FailedAttempt, route: Route) 
     if not resolves_to_all_pods or len(route.servers) != 1:
         return None
     (server,) = route.servers
-    needed = int(attempt.target.number("min") or 1)
+    needed = attempt.target[MIN] or 1
     if not server.traits.has_replicas or server.replicas >= needed:
         return None
     sentence = f"{has_only_replicas(waiter.cluster, server)}, but {waiter.name} needs {needed}"

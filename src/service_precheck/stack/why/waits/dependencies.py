@@ -23,7 +23,7 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.stack.why.reading.destinations import service_in
 from service_precheck.targets.groups import Group, GroupKind, Node, may_start_without
-from service_precheck.targets.target import Target
+from service_precheck.targets.target import OPTIONAL, Target
 
 from .host_targets import host_blockers, unready_but_published
 from .kube_targets import OF_OBJECTS, KubeTarget
@@ -63,7 +63,7 @@ class Dependencies:
 
     def follow(self, node: Node, line: GateLine | None = None) -> list[Step]:
         """Return what is in the way of a target or a group. `line` is the gate's line about it."""
-        if node.option("optional"):
+        if node[OPTIONAL]:
             return []
         if line is None:
             line = self._line_about(node.name)

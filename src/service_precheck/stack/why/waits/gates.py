@@ -26,7 +26,7 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.targets.groups import Group, Node, leaves
 from service_precheck.targets.parsing.variables import REFERENCE
-from service_precheck.targets.target import Target
+from service_precheck.targets.target import TIMEOUT, Target
 
 from .dependencies import Dependencies
 from .migrations import to_migration
@@ -245,7 +245,7 @@ def _starts_without_guesses(call: GateCall) -> bool:
     """Return True if only `auto` can add targets to the log, and stops waiting for them."""
     if call.auto is None or call.unknown:
         return False
-    return call.auto.is_set("timeout") or not call.has_timeout
+    return call.auto.is_set(TIMEOUT) or not call.has_timeout
 
 
 def _call(cluster: Cluster, container: LiveContainer) -> GateCall:

@@ -23,7 +23,7 @@ from service_precheck.stack.why.reading.containers import (
     containers_of,
 )
 from service_precheck.targets.groups import Node, leaves
-from service_precheck.targets.target import Target
+from service_precheck.targets.target import ON_LOST, OPTIONAL, Target
 
 from . import gates, programs
 
@@ -49,13 +49,13 @@ class _Outage:
 
     @property
     def is_optional(self) -> bool:
-        return self.declared is not None and bool(self.declared.option("optional"))
+        return self.declared is not None and self.declared[OPTIONAL]
 
     @property
     def makes_pod_leave(self) -> bool:
         if self.declared is None:
             return self.is_local
-        return self.declared.option("on-lost") == "leave"
+        return self.declared[ON_LOST] == "leave"
 
 
 def not_ready(cluster: Cluster, container: LiveContainer, log: str) -> list[Step]:
