@@ -14,6 +14,9 @@ A scheme consists of two things:
 Keep each `Option(...)` in a constant, and read its value with `target[OPTION]`. A type checker
 knows the type of that value. `password(target)` returns the password to send.
 
+To remember something for the next attempt, define a class whose constructor needs no arguments.
+`attempt.state(YourClass)` returns the target's one instance of it.
+
 To reject a target, the scheme's `check` yields `InvalidInput(problem, correction)`. To reject a
 value, an option's `ValueKind` raises `invalid(problem, correction)`.
 

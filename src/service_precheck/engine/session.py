@@ -87,7 +87,7 @@ class ProbeSession:
         # Each attempt inherits these four. See `Attempt`.
         self._kept: Kept | None = None
         self._lifetime = 0.0
-        self._memory: dict[str, object] = {}
+        self._states: dict[type, object] = {}
         self._poller = PortPoller()
         self._aborted_handshakes = 0
         # The last notes that attempts have written to the log.
@@ -161,7 +161,7 @@ class ProbeSession:
         attempt = Attempt(clock.monotonic() + self._plan.attempt_timeout, self._shared)
         attempt.kept = self._kept
         attempt.lifetime = self._lifetime
-        attempt.memory = self._memory
+        attempt.states = self._states
         attempt.poller = self._poller
         attempt.sends_credentials = self._plan.target.has_credentials
         attempt.note = self._note

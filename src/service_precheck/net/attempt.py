@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from service_precheck.core.secrets import forget_secrets, printable
 from service_precheck.core.text import seconds
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 # A watch checks at this interval, in seconds, whether it was cancelled.
 CANCEL_CHECK_SECONDS = 1.0
+T = TypeVar("T")
 
 
 class Kept(Protocol):
@@ -83,17 +84,27 @@ class Attempt:
         self.note: Callable[[str], None] = lambda _: None
 
         # The next attempt inherits these: an open connection (`Stream.keep`), how long the target
-        # has kept connections open (`Stream.check_stays_open`), whatever the scheme stores, and the
+        # has kept connections open (`Stream.check_stays_open`), the objects of `state`, and the
         # ports that were closed.
         self.kept: Kept | None = None
         self.lifetime = 0.0
-        self.memory: dict[str, Any] = {}
+        self.states: dict[type, Any] = {}
         self.poller = PortPoller()
 
         # If another target's look-up of the same name has failed after this time, that counts.
         self.since = math.inf
         # If True, `connect` first tries the addresses of an earlier look-up.
         self.reuses_addresses = False
+
+    def state(self, kind: type[T]) -> T:
+        """Return the target's one instance of a class, which passes from one attempt to the next.
+
+        The first call creates it, without arguments. An attempt from `share` has its own instances.
+        """
+        if kind not in self.states:
+            self.states[kind] = kind()
+        instance: T = self.states[kind]
+        return instance
 
     def restart(self) -> None:
         """Restart the timeout and forget old secrets, before a watch connects again."""

@@ -51,6 +51,12 @@ _TLS = b"|".join(TLS_RECORDS)
 MAX_ERROR_BYTES = 200
 
 
+class Guess:
+    """What earlier attempts have found out about a guessed target."""
+
+    is_mysql = False
+
+
 def with_lenient_probe(target: Target) -> Target:
     """Return a copy of a guessed target whose scheme has the probe of this module."""
     scheme = target.scheme._replace(
@@ -77,12 +83,12 @@ def _probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _look(target: Target, attempt: Attempt) -> Verdict:
     """Return the verdict of the scheme's probe, or of the steps in this module's docstring."""
-    if target.scheme.name in ("tcp", "tls") or attempt.memory.get("is-mysql"):
+    if target.scheme.name in ("tcp", "tls") or attempt.state(Guess).is_mysql:
         return _check_port(target, attempt, GREETING_SECONDS)
     began = clock.monotonic()
     verdict = _ask(target, attempt)
     if aborted_handshake_hint(target, attempt.greetings):
-        attempt.memory["is-mysql"] = True
+        attempt.state(Guess).is_mysql = True
         return ready(f"{attempt.accepted[0]} answers in the protocol of MySQL")
     has_reply = any(data and not data.startswith(TLS_RECORDS) for data in attempt.greetings)
     if verdict.cause is Cause.CLOSED_EARLY and not has_reply and not target.is_set(SRV):
@@ -129,7 +135,10 @@ def _check_port(target: Target, attempt: Attempt, seconds: float) -> Verdict:
                 raise _outage(connection)
             if aborted_handshake_hint(target, attempt.greetings):
                 # MySQL blocks an address that keeps leaving without a login.
-                schemes.protocol("mysql.probe").finish_handshake(connection)
+                mysql = schemes.built_in("mysql")
+                assert mysql
+                assert mysql.finish_handshake
+                mysql.finish_handshake(connection)
                 attempt.greetings.clear()
             return ready(f"{connection.peer} accepts connections")
     except NotReady as error:

@@ -64,21 +64,27 @@ def check(target: Target) -> Iterator[InvalidInput]:
             yield InvalidInput(f"{subject} an IP address", advice)
 
 
+class _Seen:
+    """Whether the name has had other values than the expected ones since it was last ready."""
+
+    had_other_values = False
+
+
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the name has at least `min` values, including every value in `expect`."""
     try:
         verdict = _check_values(target, attempt)
-        if attempt.memory.get("had_other_values"):
+        if attempt.state(_Seen).had_other_values:
             # Another DNS replica may still have the old values in its cache.
             for _ in confirmations(attempt.deadline):
                 _check_values(target, attempt)
     except NotReady as error:
         if error.verdict.cause in (Cause.TOO_FEW, Cause.MISSING_OBJECT):
-            attempt.memory["had_other_values"] = True
+            attempt.state(_Seen).had_other_values = True
         if _is_own_name(target, attempt) and not error.verdict.hint:
             raise NotReady(error.verdict.replace(hint=_OWN_NAME_HINT)) from None
         raise
-    attempt.memory["had_other_values"] = False
+    attempt.state(_Seen).had_other_values = False
     return verdict
 
 

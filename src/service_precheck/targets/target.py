@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from enum import StrEnum
 from typing import (
+    TYPE_CHECKING,
     Any,
     Final,
     Generic,
@@ -36,6 +37,9 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.system.extras import Requirement
 
 from .values import DURATION, FLAG, LINE, LINK, NUMBER, TEXT, VARIABLE, ValueKind, choice
+
+if TYPE_CHECKING:
+    from service_precheck.net.stream import Stream
 
 # Kubernetes allows these names for environment variables.
 VARIABLE_NAME = "[A-Za-z_.-][A-Za-z0-9_.-]*"
@@ -288,6 +292,8 @@ class Scheme(NamedTuple):
     looks_inside: returns True if a target is about something inside its server in another way than
         through `objects`, for example through its path. In both cases, the causes in NOBODY prove
         nothing.
+    finish_handshake: ends the handshake on a connection that another probe has opened, for a server
+        that blocks clients that abort it.
     common: the options of all targets that the user may write, too. The others keep their defaults.
     """
 
@@ -318,6 +324,7 @@ class Scheme(NamedTuple):
     objects: tuple[AnyOption, ...] = ()
     looks_inside: Callable[[Target], bool] = lambda _: False
     needs_login: tuple[AnyOption, ...] = ()
+    finish_handshake: Callable[[Stream], None] | None = None
     common: tuple[AnyOption, ...] = COMMON
 
     @property

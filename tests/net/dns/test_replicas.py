@@ -80,12 +80,12 @@ def test_an_expected_value_counts_only_when_all_replicas_have_it(
     zone = Zone(clock, lambda name, *_: found(name, message.A, choose(replicas)))
     target = grammar.parse(f"dns://{NAME}.#expect=10.0.0.2")
     assert isinstance(target, Target)
-    shared, memory = Shared(make_resolver(zone)), {"unrelated": True}
+    shared, states = Shared(make_resolver(zone)), dict[type, object]()
 
     def is_ready() -> bool:
         try:
             attempt = Attempt(clock.now + 2, shared)
-            attempt.memory = memory
+            attempt.states = states
             return target.scheme.probe(target, attempt).ready
         except NotReady:
             return False

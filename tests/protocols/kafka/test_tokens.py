@@ -57,12 +57,12 @@ def tokens(broker: Broker) -> list[bytes]:
 
 def prober(text: str) -> Callable[[], Verdict]:
     """Return a function whose attempts share their memory, but forget all secrets."""
-    leaf, memory = parse(text), dict[str, object]()
+    leaf, states = parse(text), dict[type, object]()
     assert isinstance(leaf, Target)
 
     def probe() -> Verdict:
         attempt = Attempt(clock.monotonic() + 20, Shared())
-        attempt.memory = memory
+        attempt.states = states
         return verdict_on(leaf, attempt)
 
     return probe

@@ -19,6 +19,12 @@ from .tables import WHO_MIGRATES, SqlSession, read_table
 from .tools import MigrationTool
 
 
+class _Remembered:
+    """The needs that an earlier attempt has read."""
+
+    needs: NeededMigrations | None = None
+
+
 def check_migrations(target: Target, session: SqlSession, attempt: Attempt) -> str:
     """Check that the target's migrations have succeeded, and describe this. Raises NotReady."""
     needs = _needs(target, attempt)
@@ -35,14 +41,14 @@ def check_migrations(target: Target, session: SqlSession, attempt: Attempt) -> s
 
 def _needs(target: Target, attempt: Attempt) -> NeededMigrations:
     """Return the needs. They stay as they were, even if a later release replaces the files."""
-    if "migrations" not in attempt.memory:
+    remembered = attempt.state(_Remembered)
+    if remembered.needs is None:
         try:
-            attempt.memory["migrations"] = read_needs(target)
+            remembered.needs = read_needs(target)
         except UsageError as error:
             found = error.errors[0]
             raise blocked(Cause.LOCAL, found.problem, found.correction) from error
-    needs: NeededMigrations = attempt.memory["migrations"]
-    return needs
+    return remembered.needs
 
 
 def _check_history(

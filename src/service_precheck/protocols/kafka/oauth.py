@@ -2,7 +2,6 @@
 
 from contextlib import suppress
 from copy import copy
-from dataclasses import dataclass
 from urllib.parse import quote_plus, urlencode
 
 from service_precheck.core.causes import Cause
@@ -20,6 +19,7 @@ from service_precheck.targets.target import Target
 
 from .options import AUDIENCE, SCOPE, TOKEN_CA, TOKEN_URL
 from .token_url import endpoint
+from .tokens import Token, TokenCache
 
 DEFAULT_LIFETIME_SECONDS = 300
 RENEW_AFTER = 0.8  # of a token's lifetime, as in Kafka's Java client
@@ -32,20 +32,11 @@ _HINTS: dict[Cause | None, str] = {
 }
 
 
-@dataclass(repr=False)
-class Token:
-    """An access token for the client with this `authorization`. The times are monotonic."""
-
-    value: str
-    authorization: str
-    renewal: float
-    expiry: float
-
-
 def access_token(target: Target, attempt: Attempt, client: tuple[str, str]) -> str:
     """Return the cached token for a client's ID and secret, or a new one. Raises NotReady."""
     basic = credentials.basic(*map(quote_plus, client))
-    token: Token | None = attempt.memory.get("token")
+    cache = attempt.state(TokenCache)
+    token = cache.token
     if token is None or token.authorization != basic or clock.monotonic() >= token.expiry:
         token = _request(target, attempt, basic)
     elif clock.monotonic() >= token.renewal:
@@ -53,7 +44,7 @@ def access_token(target: Target, attempt: Attempt, client: tuple[str, str]) -> s
         token.renewal = (clock.monotonic() + token.expiry) / 2
         with suppress(NotReady):
             token = _request(target, attempt.share(2), basic)
-    attempt.memory["token"] = token
+    cache.token = token
     # Each attempt masks the token again, because old secrets are forgotten.
     return keep_secret(token.value)
 

@@ -44,6 +44,7 @@ from .cluster import (
 from .login import Connector
 from .messages import Api, Broker
 from .options import BEARER, MECHANISMS, OPTIONS, TOPIC, Spec, check
+from .tokens import TokenCache
 
 # If other brokers could be checked instead, a broker gets at most a third of the remaining time.
 _MAX_TIME_SHARES = 3
@@ -61,7 +62,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if a client can find the brokers and reach those that it needs."""
     try_tls_files(target, attempt)
     spec = Spec(target)
-    cached = attempt.memory.get("token")
+    cache = attempt.state(TokenCache)
+    cached = cache.token
     connector = Connector(target, spec, attempt)
     try:
         with connector.connect_first(attempt) as client:
@@ -74,7 +76,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     except NotReady as error:
         if error.verdict.cause == Cause.AUTH_REFUSED:
             # Forget a refused token. If it is from an earlier attempt, try a new one at once.
-            refused = attempt.memory.pop("token", None)
+            refused, cache.token = cache.token, None
             if refused and refused is cached:
                 return probe(target, attempt)
         raise

@@ -35,8 +35,8 @@ class Record:
 class History:
     """The records of a target's objects, by name. They pass from one attempt to the next."""
 
-    def __init__(self, records: dict[str, Record]) -> None:
-        self._records = records
+    def __init__(self) -> None:
+        self._records: dict[str, Record] = {}
 
     def clear(self) -> None:
         """Forget all objects whose results do not outlast them."""

@@ -101,7 +101,7 @@ class _Objects:
         self._address = target.address()
         self._spec = Spec.from_target(target)
         self._namespace = namespace
-        self._history = History(attempt.memory)
+        self._history = attempt.state(History)
         self._view: View | None = None
         self._last_contact = clock.monotonic()
         self._last_verdict: Verdict | None = None

@@ -306,5 +306,6 @@ SCHEMES = (
         notes=note_unchecked_database,
         requires=aws.requirements,
         common_name=True,
+        finish_handshake=finish_handshake,
     ),
 )

@@ -282,9 +282,9 @@ def test_auto_learns_the_protocol(
 ) -> None:
     """A monitor that has guessed the wrong protocol aborts only its first handshake."""
     target = guessed(POSTGRES_HOST=db.place)
-    memory: dict[str, object] = {}
+    states: dict[type, object] = {}
     for _ in range(30):
         attempt = Attempt(time.monotonic() + 5, Shared())
-        attempt.memory = memory
+        attempt.states = states
         assert elsewhere[0].inside(partial(verdict_on, target, attempt)).ready
     unblocked(probe, db)
