@@ -17,9 +17,9 @@ from collections import defaultdict
 from fnmatch import fnmatch
 from pathlib import Path
 
-from service_precheck.discovery.guesses import discover
+from service_precheck.targets.auto import merged
+from service_precheck.targets.building.guessed import discover
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing import auto
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
@@ -37,7 +37,7 @@ def score() -> dict[str, int]:
         pod = (row["env"]["HOSTNAME"],) if row["in_pod"] else None
         found = [
             [f"{target.host.partition('.')[0]}:{target.port}" for target in leaves(node)]
-            for node in discover(row["env"], auto.read("auto"), (), pod).targets
+            for node in discover(row["env"], merged(()), (), pod).targets
         ]
         places[row["application"]].update(row["needed"].values())
         if not all(any(_matches(names, [label]) for names in found) for label in row["needed"]):
@@ -63,7 +63,7 @@ def other_variables() -> dict[str, str]:
     variables: dict[str, str] = {}
     for line in LABELS.read_text().splitlines():
         variables |= json.loads(line)["env"]
-    while targets := discover(variables, auto.read("auto"), (), None).targets:
+    while targets := discover(variables, merged(()), (), None).targets:
         for node in targets:
             for name in next(leaves(node)).found_in:
                 del variables[name]

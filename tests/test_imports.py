@@ -6,7 +6,7 @@ import pytest
 
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.recording import Recording, play
-from tests.helpers.sockets import Server, hang
+from tests.helpers.sockets import Server, answer, hang
 from tests.helpers.tls import TLS, Authority
 from tests.process.observing import loaded
 
@@ -38,7 +38,7 @@ def test_names_ports_and_pages(web: ScriptedHTTP, output: str) -> None:
     prefix = "service_precheck.protocols."
     protocols = {name.split(".")[2] for name in modules if name.startswith(prefix)}
     assert protocols == {"dns", "tcp", "http"}
-    assert "service_precheck.targets.drivers.dotnet" not in modules
+    assert "service_precheck.connections.formats.dotnet" not in modules
 
 
 def test_a_port() -> None:
@@ -57,11 +57,29 @@ def test_a_port_needs_few_standard_modules() -> None:
     assert not modules & {"dataclasses", "pathlib", "string", "textwrap", "traceback"}
 
 
+def test_auto_with_postgresql_and_redis(authority: Authority) -> None:
+    """The usual gate needs no paths, and nothing that reads the files or tables of migrations."""
+    with (
+        play(Recording.named("postgresql-stranger"), authority) as database,
+        Server(answer(b"\r\n", b"-NOAUTH Authentication required.\r\n")) as cache,
+    ):
+        url, mark, options = database.partition("#")
+        env = {"DATABASE_URL": url, "REDIS_URL": f"redis://{cache.address}"}
+        modules = loaded("auto", f"env(DATABASE_URL){mark}{options}", env=env)
+    modules -= loaded("-c", "pass", command=[sys.executable])
+    assert "service_precheck.protocols.redis.probe" in modules
+    assert not modules & {"dataclasses", "pathlib"}
+    unused = ("alembic", "check", "folders", "tables")
+    assert not modules & {f"service_precheck.probe_steps.migrations.{name}" for name in unused}
+
+
 def test_tls(authority: Authority) -> None:
     """A handshake with a valid certificate needs only the standard library's TLS."""
     with Server(hang, tls=TLS(authority.issue())) as server:
         modules = loaded(f"tls://{server.address}#ca={authority.file}")
     assert modules & HEAVY_MODULES - {"hashlib"} == {"ssl"}
+    modules -= loaded("-c", "pass", command=[sys.executable])
+    assert not modules & {"dataclasses", "pathlib"}
 
 
 @pytest.mark.parametrize("name", ["nats", "mqtt"])

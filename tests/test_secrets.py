@@ -26,8 +26,8 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.connect import connect
 from service_precheck.net.tls_settings import Settings
 from service_precheck.targets import schemes
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.options.security import PASSWORD_OPTIONS
-from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import AnyOption, Form, Scheme
 from service_precheck.targets.values import VARIABLE
 from tests.helpers.attempts import probe

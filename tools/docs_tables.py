@@ -43,7 +43,7 @@ from service_precheck.cli import (
 )
 from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
-from service_precheck.targets.parsing import auto
+from service_precheck.targets import auto
 from service_precheck.targets.target import AnyOption
 from service_precheck.targets.values import FLAG
 from tools import docs_api, scheme_tables

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from service_precheck.connections.kinds import ALIASES
 from service_precheck.core import remedies
 from service_precheck.core.runtime import Runtime
 from service_precheck.probe_steps.migrations.needs import MIGRATION_OPTIONS
@@ -177,9 +178,7 @@ def details(rows: list[Scheme]) -> str:
     if plain.cost and plain.name in schemes.BUILT_IN:
         tested = ", ".join(facts_of(plain.name).tested) or "no real server"
     facts = {
-        "Aliases": listed(
-            (alias for alias, name in schemes.ALIASES.items() if name in names), "{}://"
-        ),
+        "Aliases": listed((alias for alias, name in ALIASES.items() if name in names), "{}://"),
         "Default port": port,
         "Attempt timeout": write_duration(plain.attempt_timeout),
         "Authentication": ", ".join(dict.fromkeys(login for row in rows for login in row.logins)),

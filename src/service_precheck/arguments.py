@@ -12,8 +12,8 @@ from typing import Any, NoReturn
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError, closest
 from service_precheck.core.runtime import Runtime
+from service_precheck.targets.advice.foreign_syntax import Operand, option_advice
 from service_precheck.targets.masking import mask
-from service_precheck.targets.parsing.foreign_syntax import Operand, option_advice
 from service_precheck.targets.target import AnyOption, Option
 from service_precheck.targets.values import DURATION, FLAG, PATH, choice
 

@@ -24,8 +24,8 @@ from service_precheck.engine.state import ExitStatus, Outcome, Settings, State
 from service_precheck.engine.workers import Workers
 from service_precheck.report.words import reason, reasons, sentence
 from service_precheck.system import cleanup, forks, prefork, threads
+from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Group, leaves
-from service_precheck.targets.parsing.grammar import parse_all
 
 __all__ = [
     "DependencyError",

@@ -4,8 +4,8 @@ import pytest
 
 from service_precheck import UsageError, check
 from service_precheck.system import extras
+from service_precheck.targets import grammar
 from service_precheck.targets.options.security import INSECURE, wants_tls
-from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.aws import STATIC
 from tests.helpers.process import run

@@ -13,8 +13,8 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.aws import sigv4
 from service_precheck.probe_steps import aws
 from service_precheck.system import clock
+from service_precheck.targets import grammar
 from service_precheck.targets.groups import Group
-from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
 from tests.helpers.aws import SESSION, STATIC, use

@@ -13,7 +13,7 @@ from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.cli import graph, lint
 from service_precheck.targets import schemes
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from tests.helpers.attempts import guessed
 from tests.stack.builders import Json, pod, service
 
@@ -57,8 +57,6 @@ def test_schemes(row: KnownService) -> None:
         assert scheme is not None
         assert scheme.port in (None, default_port(name))
         assert all(schemes.built_in(alias) is scheme for alias in aliases)
-    if row.url_reader:
-        assert callable(schemes.protocol(row.url_reader.module).read)
 
 
 @each([row for row in PROBED if row.products or row.nicknames])

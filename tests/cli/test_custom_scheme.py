@@ -181,7 +181,7 @@ SMTP = Scheme(
 def package_with_probe(folder: Path, body: str) -> dict[str, str]:
     """Create a package whose probe consists of one statement, in line 4."""
     module = f"""import threading
-from service_precheck.plugin import Scheme, blocked
+from service_precheck.plugin import TEXT, Option, Scheme, blocked
 def probe(target, attempt):
     {body}
 SMTP = Scheme("smtp", "host:port", probe, proves="", not_proves="", example="smtp://a", port=25)
@@ -193,7 +193,7 @@ SMTP = Scheme("smtp", "host:port", probe, proves="", not_proves="", example="smt
     ("body", "reason"),
     [
         ("raise blocked('no-worker', 'nobody')", "'no-worker' is not a valid Cause"),
-        ("target[Option('queue', None, '')]", "smtp:// declares no option #queue"),
+        ("target[Option('queue', TEXT, '')]", "smtp:// declares no option #queue"),
     ],
 )
 def test_check_shows_the_defect_of_a_probe(tmp_path: Path, body: str, reason: str) -> None:

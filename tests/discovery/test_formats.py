@@ -3,9 +3,9 @@
 import pytest
 
 from service_precheck.discovery.formats import MAX_VALUES, settings_in
-from service_precheck.discovery.guesses import discover
 from service_precheck.discovery.values import Skip
-from service_precheck.targets.parsing import auto
+from service_precheck.targets.auto import merged
+from service_precheck.targets.building.guessed import discover
 
 FILES = {
     "a.yaml": "database:\n  # host: old\n  host: db\n  port: 3306\nserver: {port: 80}",
@@ -22,7 +22,7 @@ FILES = {
 @pytest.mark.parametrize("path", FILES)
 def test_formats(path: str) -> None:
     """A section or a parent is a part of a setting's name, and comments do not count."""
-    found = discover(settings_in(FILES[path], path), auto.read("auto"), (), None)
+    found = discover(settings_in(FILES[path], path), merged(()), (), None)
     assert [node.name for node in found.targets] == ["mysql://db:3306/"]
 
 

@@ -4,10 +4,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.discovery.guesses import MAX_TARGETS, Discovery, discover
+from service_precheck.discovery.guesses import MAX_TARGETS
+from service_precheck.targets import auto
+from service_precheck.targets.building.guessed import Discovery, discover
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves, may_start_without
-from service_precheck.targets.parsing import auto
-from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import TIMEOUT
 
 POD = ("shop-0", "10.1.0.7")
@@ -38,6 +39,8 @@ FOUND = {
     "URL=jdbc:oracle:thin:app/pw@//db:1522/shop": "db:1522",
     "URL=rediss://:pw@kv:6380/2": "rediss://kv:6380/",
     "REDIS_URL=tls://kv:6380": "rediss://kv:6380/",
+    "REDIS_URL=tls://kv": "rediss://kv:6379/",
+    "URL=postgresql://app:ab/Cd+9=@db/shop?sslmode=oops": POSTGRESQL,
     "URL=redis://[fd00::1]": "redis://[fd00::1]:6379/",
     "URL=amqps://app:pw@mq/shop": "amqps://mq:5671/",
     "URL=mongodb+srv://app:pw@c0.example.net/shop": "mongodb://c0.example.net:27017/",
@@ -68,6 +71,8 @@ FOUND = {
     "DB_HOST=db": f"any({POSTGRESQL}, {MYSQL})",
     "JOBS_HOST=kv | JOBS_PORT=6379": REDIS,
     "REDIS_HOST=kv | REDIS_PORT=tcp://10.96.0.9:6379": REDIS,
+    "Store_Server=db | Store_Port=5432": POSTGRESQL,
+    "STORE_SERVER=db | STORE_PORT=5432": POSTGRESQL,
     "REDIS_HOST=kv | REDIS_HOST_PORT=6380": "redis://kv:6380/",
     "ES_HOST=http://logs | ES_PORT=9200": "elasticsearch://logs:9200/",
     "MYSQL_SERVICE_HOST=db": MYSQL,
@@ -122,6 +127,8 @@ NOT_FOUND = (
     "REDIS_URL=redis://pw;x://y@kv",
     "ES_ENABLED=false | ES_HOST=es | DB_TYPE=sqlite3 | DB_HOST=db",
     "REDIS_URL=kv:6379,hunter2",
+    "REDIS_URL=redis://Tulip7?x1@cache:6379",
+    "REDIS_URL=redis://app:12?a=b@cache",
     "PRECHECK_TARGETS=redis://kv",
     "DATABASE_URL=exec:///bin/true",
     "DATABASE_URL=file:///etc/passwd",
@@ -172,7 +179,9 @@ def test_timeouts(target: str, has_timeout: bool, expected: list[int | None]) ->
     """Caches get less time. An overall timeout replaces the defaults, but not the user's choice."""
     urls = "postgres://db", "redis://kv", "memcached://kv", "sentinel://a;sentinel://b", "amqp://mq"
     values = {f"URL_{number}": url for number, url in enumerate(urls)}
-    found = discover(values, auto.read(target), (), None, has_timeout=has_timeout).targets
+    found = discover(
+        values, auto.merged([parse(target)]), (), None, has_timeout=has_timeout
+    ).targets
     assert [node[TIMEOUT] for node in found] == expected
     assert [may_start_without(node) for node in found] == list(map(bool, expected))
 

@@ -11,8 +11,7 @@ import yaml
 
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError, suggestion
-from service_precheck.targets import schemes
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar, schemes
 from service_precheck.targets.target import COMMON
 from tests.helpers.guides import DOCS
 from tools import scheme_tables

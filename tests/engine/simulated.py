@@ -30,9 +30,9 @@ from service_precheck.engine.state import Outcome, Settings, State
 from service_precheck.engine.workers import News, Workers
 from service_precheck.system import clock
 from service_precheck.targets import schemes
+from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Group
 from service_precheck.targets.options.security import ON_AUTH_REFUSED
-from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 

@@ -15,8 +15,8 @@ from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.report import results
 from service_precheck.system import clock
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.attempts import Ask, verdict_on
 from tests.helpers.process import Gate
 from tests.helpers.sockets import Connection, Server

@@ -14,7 +14,7 @@ import pytest
 
 from service_precheck.monitor.health import Health
 from service_precheck.monitor.watcher import Watcher
-from service_precheck.targets.parsing.grammar import parse_all
+from service_precheck.targets.grammar import parse_all
 from tests.helpers.process import run
 from tests.helpers.sockets import Server, say
 

@@ -28,9 +28,8 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.json_rules import JsonRule, shown
 from service_precheck.net.tls import TlsClient
 from service_precheck.stack.shell.suggestions import suggest
-from service_precheck.targets import schemes
+from service_precheck.targets import grammar, schemes
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import read_duration, write_duration
 from tests.fuzz import readers

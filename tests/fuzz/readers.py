@@ -23,7 +23,6 @@ from service_precheck.cli.annotations import TARGETS_FILE, unparsed_targets
 from service_precheck.cli.sources import read_request
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.discovery.formats import settings_in
-from service_precheck.discovery.guesses import discover
 from service_precheck.discovery.values import Skip
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.probe_steps.migrations.check import check_migrations
@@ -34,8 +33,10 @@ from service_precheck.stack.model.needs.waits import waits
 from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.targets import grammar
+from service_precheck.targets.auto import merged
+from service_precheck.targets.building.guessed import discover
 from service_precheck.targets.groups import leaves, may_start_without
-from service_precheck.targets.parsing import auto, grammar
 from service_precheck.targets.target import Target
 from tests.fuzz.trees import files_in, unpacked
 
@@ -101,7 +102,7 @@ def settings(data: bytes) -> str:
     own_options = {"timeout", "on-timeout", "tls", "insecure", "srv"}
     shown = []
     for values in inputs:
-        found = discover(values, auto.read("auto"), (), None)
+        found = discover(values, merged(()), (), None)
         shown += [*found.skipped, *found.skipped.values()]
         for node in found.targets:
             assert may_start_without(node)

@@ -12,7 +12,7 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.probe_steps.auto import expand
 from service_precheck.protocols.mysql.abandoned import abandoned_logins
 from service_precheck.system import clock
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 
 

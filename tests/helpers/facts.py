@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from service_precheck.targets import schemes
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
 
 FOLDER = Path(__file__).parents[1] / "protocols"

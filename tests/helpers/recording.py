@@ -48,9 +48,8 @@ from unittest import mock
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from service_precheck.targets import schemes
+from service_precheck.targets import grammar, schemes
 from service_precheck.targets.options.security import TLS as TLS_FIRST
-from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Scheme, Target
 from tests.helpers.facts import MutatedReply, facts_of, folder_of
 from tests.helpers.sockets import Behaviour, Connection, Server

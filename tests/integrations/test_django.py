@@ -128,9 +128,9 @@ def test_a_timeout_replaces_those_of_auto(tmp_path: Path) -> None:
         "settings.py",
         """
 import os
-from service_precheck.discovery import guesses
+from service_precheck.targets.building import guessed
 os.environ["REDIS_HOST"] = "127.0.0.1:1"
-guesses.CACHE_TIMEOUT_SECONDS = 0.01
+guessed.CACHE_TIMEOUT_SECONDS = 0.01
 """,
     )
     assert project.manage("precheck").status == 0

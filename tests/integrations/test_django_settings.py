@@ -19,11 +19,12 @@ from hypothesis import strategies as st
 
 from service_precheck import CallLimits, UsageError
 from service_precheck.integrations.django import databases, project
-from service_precheck.integrations.django.services import cache_urls
+from service_precheck.integrations.django.services import cache_connections
 from service_precheck.protocols.redis.options import SENTINEL_PASSWORD
+from service_precheck.targets.building.tree import Builder
+from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.options.readiness import ROLE
-from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import OPTIONAL, RUNBOOK
 
 Settings = dict[str, Any]
@@ -239,7 +240,9 @@ def test_credentials_of_sentinels(password: str) -> None:
     own = {"username": "watcher", "password": password}
     hosts, url = [("a", 1), ("b", 2)], f"redis://:{SECRET}@main"
     config = cache(DJANGO_REDIS, url, SENTINELS=hosts, SENTINEL_KWARGS=own)["CACHES"]["default"]
-    first, _ = leaves(parse(cache_urls(config)[0]))
+    first, _ = leaves(
+        Builder(Variables({}), probed=False).from_connection(cache_connections(config)[0], {})
+    )
     assert (first.password.reveal(), first[SENTINEL_PASSWORD]) == (SECRET, password)
     assert str(first).endswith("#sentinel-user=watcher#sentinel-password=***")
 

@@ -34,7 +34,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.system import threads
 from service_precheck.targets import schemes
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Form, Scheme
 from tests.helpers.process import SOURCE, own_threads
 from tests.helpers.sockets import Full, Server, hang

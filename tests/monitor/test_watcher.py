@@ -24,7 +24,7 @@ from service_precheck.monitor.health import Condition, Dependency, Health, Statu
 from service_precheck.monitor.watcher import Watcher
 from service_precheck.system import threads
 from service_precheck.targets import schemes
-from service_precheck.targets.parsing.grammar import parse_all
+from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.target import Form, Scheme
 from tests.engine.simulated import DOWN as REFUSED
 from tests.engine.simulated import UP as ACCEPTED

@@ -20,7 +20,7 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.sql import Row
 from service_precheck.probe_steps.migrations.check import check_migrations
 from service_precheck.probe_steps.migrations.tools import TOOLS
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 
 FLYWAY = "flyway_schema_history (installed_rank, version, type, success)"

@@ -14,7 +14,7 @@ from service_precheck.probe_steps.migrations.needs import (
     read_needs,
 )
 from service_precheck.probe_steps.migrations.tools import TOOLS, MigrationTool
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 
 DATABASE = "postgresql://app@db/shop"
@@ -220,7 +220,7 @@ def test_a_table_in_the_url_requires_nothing() -> None:
 def test_the_folder_of_another_machine_is_not_read() -> None:
     """`explain` and `lint` accept a folder that exists only in the pod."""
     text = f"{DATABASE}#migration-dir=/nowhere"
-    assert grammar.parse_all([(text, "")], elsewhere=True).members == (grammar.parse(text),)
+    assert grammar.parse_all([(text, "")], probed=False).members == (grammar.parse(text),)
 
 
 @pytest.mark.parametrize(

@@ -19,8 +19,10 @@ def sleeps(gate: Gate) -> dict[int, int]:
     return counts
 
 
-def loaded(*arguments: str, command: list[str] = GATE) -> set[str]:
+def loaded(
+    *arguments: str, command: list[str] = GATE, env: dict[str, str] | None = None
+) -> set[str]:
     """Run a command that must succeed, and return the names of the modules that it loads."""
-    done = run(*arguments, command=command, env={"PYTHONVERBOSE": "1"})
+    done = run(*arguments, command=command, env={**(env or {}), "PYTHONVERBOSE": "1"})
     assert done.status == 0, done.stderr[-2000:]
     return set(re.findall(r"^import '([\w.]+)'", done.stderr, re.MULTILINE))

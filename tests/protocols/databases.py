@@ -16,8 +16,8 @@ import pytest
 import sqlalchemy
 from sqlalchemy.ext.asyncio import create_async_engine
 
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import Node
-from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
 from tests.helpers.process import need

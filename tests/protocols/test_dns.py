@@ -11,7 +11,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.system import clock
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.errors import reports
 from tests.helpers.fixtures import Enter

@@ -11,7 +11,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
 from tests.helpers.process import GATE, need_root, run

@@ -12,8 +12,8 @@ from h2.events import RequestReceived
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.targets import schemes
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import Group
-from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.attempts import probe
 from tests.helpers.facts import protocol_of
 from tests.helpers.http_servers import ScriptedHTTP, redirect, respond

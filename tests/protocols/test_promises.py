@@ -4,8 +4,8 @@ import ssl
 
 import pytest
 
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.attempts import Ask
 from tests.helpers.memory import ask_in_memory, script_of
 from tests.helpers.recording import Recording, all_recordings, at, replay, steady_random

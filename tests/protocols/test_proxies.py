@@ -5,9 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.targets import schemes
+from service_precheck.targets import grammar, schemes
 from service_precheck.targets.options import proxies
-from service_precheck.targets.parsing import grammar
 from tests.helpers.attempts import Ask
 from tests.helpers.facts import protocol_of
 from tests.helpers.fixtures import Enter

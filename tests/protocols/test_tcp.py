@@ -20,8 +20,8 @@ from service_precheck.net import connect
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.system import clock
+from service_precheck.targets import grammar
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers import memory
 from tests.helpers.attempts import Ask, probe, verdict_on

@@ -650,7 +650,12 @@ def test_a_huge_statefulset(replicas: int) -> None:
         ("$(WHOLE)", {}, ""),
         ("$(NESTED)", {}, ""),
         ("env(SECRET)#insecure", {}, ""),
-        ("http://x.example:env(SECRET)#status=env(SECRET)#env(SECRET)", {}, ""),
+        ("http://x.example:env(SECRET)#status=env(SECRET)", {}, ""),
+        ("env(SECRET)#migration=42#role=primary#timeout=env(SECRET)", {}, ""),
+        ("env(SECRET)#migraton=42", {}, "did you mean #migration=ID?"),
+        ("env(SECRET)#timeout=soon", {}, "use a value like 500ms"),
+        ("env(SECRET)#role=primary&table=t", {}, "write 'env(SECRET)#role=primary#table=t'"),
+        ("env(SECRET):99999", {}, "use a number from 1 to 65535"),
         ("$(OTHER):80", {"envFrom": [{"secretRef": {"name": "x"}}]}, ""),
         ("$(OTHER):80", {"image": "shop", "command": ["service-precheck"]}, ""),
     ],
@@ -703,7 +708,7 @@ def test_another_name_for_a_missing_service(host: str, levels: list[str]) -> Non
         ("http://$(HOST)#status:200", 1),
         ("http://$(HOST)#nonsense#ca=/ca.crt", 2),
         ("http://$(HOST)#status=$(HOST)#timeout=$(HOST)", 0),
-        ("nonsense://$(HOST)#a=b", 0),
+        ("nonsense://$(HOST)#a=b", 1),
     ],
 )
 def test_the_option_table_decides_what_is_unknown(target: str, count: int) -> None:

@@ -4,7 +4,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.postgresql.options import SESSION_OPTIONS
-from service_precheck.targets.parsing.grammar import parse, parse_all
+from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.target import Target
 
 PG, MY = "postgresql://app@db/shop", "mysql://app@db/shop"
@@ -39,7 +39,7 @@ FACTORY = "sslfactory=org.postgresql.ssl"
         ("clickhouse://a:1?ca_cert=/ca#tls", "clickhouse://a:1#ca=/ca#tls"),
         ("clickhouse://a:1?secure=true&referer=http://b", "clickhouse://a:1#tls"),
         ("jdbc:ch://a:1?ssl=true&sslmode=strict&sslrootcert=/ca", "clickhouse://a:1#tls#ca=/ca"),
-        ("sqlserver://a?certificate=/ca", "sqlserver://a#ca=/ca"),
+        ("sqlserver://a?certificate=/ca", "sqlserver://a?encrypt=true#ca=/ca"),
         ("jdbc:sqlserver://a.b.c;hostNameInCertificate=*.b.c", "sqlserver://a.b.c?encrypt=true"),
         (f"{PG}?sslmode=verify-full&{FACTORY}.NonValidatingFactory", f"{PG}#tls=require"),
         (f"{JDBC}&sslmode=disable&{FACTORY}.DefaultJavaSSLFactory", f"{PG}#tls=off"),
@@ -87,7 +87,7 @@ def test_honoured(url: str, same: str) -> None:
         ("mongodb://a/?tlsInsecure=false", "?tls=true"),
         ("mongodb://a/?tls=true&tls=false", "keep one"),
         ("jdbc:sqlserver://a;trustStore=/x", "add #ca=PATH"),
-        ("jdbc:sqlserver://a;integratedSecurity=true", "?integratedsecurity="),
+        ("jdbc:sqlserver://a;integratedSecurity=true", "?integratedSecurity="),
         (
             "jdbc:oracle:thin:@a/b?oracle.net.encryption_client=REQUIRED",
             "does not support the security",
@@ -96,7 +96,7 @@ def test_honoured(url: str, same: str) -> None:
         (MY + '?ssl={"minVersion":"TLSv1.3"}', "?ssl="),
         (f"{PG}?sslmode=require&rejectUnauthorized=true", "add #tls=require"),
         ("mongodb://a/?ssl_cert_reqs=CERT_REQUIRED", "add #tls"),
-        ("jdbc:sqlserver://a;sslProtocol=TLSv1.3", "?sslprotocol="),
+        ("jdbc:sqlserver://a;sslProtocol=TLSv1.3", "?sslProtocol="),
         ("mongodb://a/?ssl_cert_reqs=CERT_NONE", "add #tls"),
     ],
 )

@@ -7,8 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import UsageError
+from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import Node, leaves
-from service_precheck.targets.parsing.grammar import parse, parse_all
 
 PG = "Host=db;Port=5432"
 MY = "Server=db;Port=3306"

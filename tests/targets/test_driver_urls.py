@@ -6,9 +6,9 @@ from service_precheck import check
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.http.options import CONTAINS
 from service_precheck.system import extras
+from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.options.security import INSECURE, VERIFY_CA, wants_tls
-from service_precheck.targets.parsing.grammar import parse, parse_all
 
 PG, MY, MONGO = "postgresql://app@db:5432/shop", "mysql://app@db:3306/shop", "mongodb://db:27017/"
 
@@ -130,27 +130,36 @@ def test_verify_ca(url: str, options: str, mode: str, checks_name: bool) -> None
 @pytest.mark.parametrize(
     ("text", "corrected"),
     [
-        (f"{PG}?role=primary", f"{PG}#role=primary"),
-        (f"{PG}?role=primary&sslmode=disable&table=a", f"{PG}#tls=off#role=primary#table=a"),
-        (f"{PG}#name=db&role=primary", f"{PG}#name=db#role=primary"),
-        (f"{PG}#name=db,role=primary", f"{PG}#name=db#role=primary"),
-        (f"{PG}#role=primary&table=users", f"{PG}#role=primary#table=users"),
-        (f"{PG}&Role=primary", f"{PG}#role=primary"),
-        ("elasticsearch://search?tls", "elasticsearch://search:9200/#tls"),
-        ("sqlite:///a.db?table=a", "sqlite:///a.db#table=a"),
-        ("host=db user=app role=primary", "write #role="),
-        (f"{MY}?galera", f"{MY}#galera"),
-        (f"{MONGO}?role=primary", f"{MONGO}#role=primary"),
-        ("redis://:tulip7@db?role=primary", "redis://:***@db:6379/#role=primary"),
-        ("redis://a,b#name=db&role=primary", "redis://b:6379/#role=primary)#name=db"),
-        ("postgresql://db?role=primary", "postgresql://db:5432/#role=primary#user=NAME"),
-        ("http://api/#name=api&status=204", "#name=api#status=204"),
+        (f"{PG}?role=primary", "write #role=primary at the end"),
+        (f"{PG}?role=primary&sslmode=disable&table=a", "write #role=primary#table=NAME at"),
+        (f"{PG}#name=db&role=primary", "write '#name=db#role=primary'"),
+        (f"{PG}#name=db,role=primary", "write '#name=db#role=primary'"),
+        (f"{PG}&Role=primary", "write #role=primary at"),
+        ("elasticsearch://search?tls", "add #tls"),
+        ("sqlite:///a.db?table=a", "write #table=NAME at"),
+        ("host=db user=app role=primary", "write #role=primary at"),
+        (f"{MY}?galera", "write #galera at"),
+        (f"{MONGO}?role=primary", "write #role=primary at"),
+        ("redis://:tulip7@db?role=primary", "write #role=primary at"),
+        ("redis://a,b#name=db&role=primary", "write redis://a,b#name=db#role=primary"),
+        ("http://api/#name=api&status=204", "write http://api/#name=api#status=204"),
+        ("http://api/#name=api&header=X-Key:tulip7", "write # before each option"),
     ],
 )
 def test_a_misplaced_option(text: str, corrected: str) -> None:
     """The gate would ignore the option, so it rejects the target, and shows the right one."""
     assert corrected in error_of(text)
     assert "tulip7" not in error_of(text)
+
+
+def test_a_correction_is_made_from_the_typed_text() -> None:
+    """The user can paste it. It contains neither the URL nor a masked password."""
+    with pytest.raises(UsageError) as caught:
+        from_variable("postgresql://app:tulip7@db/shop", "#role=primary&table=t")
+    assert str(caught.value).endswith("write 'env(URL)#role=primary#table=t'")
+    with pytest.raises(UsageError, match="did you mean postgresql://") as caught:
+        from_variable("postgress://app:tulip7@db/shop")
+    assert "app" not in str(caught.value)
 
 
 @pytest.mark.parametrize(

@@ -6,8 +6,8 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.targets import schemes
+from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.masking import mask
-from service_precheck.targets.parsing.grammar import parse, parse_all
 
 
 def messages_about(*texts: str) -> list[str]:
@@ -21,9 +21,14 @@ def test_the_wording() -> None:
     with pytest.raises(UsageError) as caught:
         parse_all([("mysql://app:hidden@db#galeria", "argument 2")])
     assert str(caught.value) == (
-        "mysql:// has no option #galeria (argument 2, character 22: 'mysql://***'); "
-        "did you mean #galera?"
+        "mysql:// has no option #galeria (argument 2: 'mysql://***'); did you mean #galera?"
     )
+
+
+def test_an_error_after_a_password_names_its_option() -> None:
+    """The number of a character would not help, because the message masks the text."""
+    (message,) = messages_about("mysql://app:hidden@db#timeout=soon")
+    assert message.startswith("'soon' is not a duration (#timeout: 'mysql://***')")
 
 
 @pytest.mark.parametrize(

@@ -7,8 +7,8 @@ import re
 import pytest
 
 from service_precheck.core.errors import UsageError
+from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing.grammar import parse_all
 
 VALUES = {"DB_HOST": "db", "DB_PORT": "5432"}
 # The gate reads the first text as it reads the second.

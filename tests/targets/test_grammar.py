@@ -13,13 +13,14 @@ import pytest
 from hypothesis import HealthCheck, assume, example, given, settings
 from hypothesis import strategies as st
 
+from service_precheck.connections.kinds import kind_of
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.secrets import Password
 from service_precheck.core.verdict import ready
 from service_precheck.targets import schemes, values
+from service_precheck.targets.building.tree import can_be_gone, repeated
+from service_precheck.targets.grammar import lines, parse, parse_all
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
-from service_precheck.targets.parsing.grammar import lines, parse, parse_all
-from service_precheck.targets.parsing.group_reader import can_be_gone, repeated
 from service_precheck.targets.target import (
     COMMON,
     NAME,
@@ -138,7 +139,7 @@ def targets(draw: st.DrawFn, common: tuple[AnyOption, ...]) -> Target:
         parts["query"] = draw(st.just("") | QUERIES)
         parts["user"] = draw(st.just("") | TEXTS)
         parts["password"] = Password(draw(st.just("") | TEXTS))
-    if scheme.name in schemes.DRIVERS:
+    if kind_of(f"{scheme.name}://").service:
         # As the drivers do, the parser decodes the hosts and the path, and reads the parameters.
         assume("%" not in f"{parts['host']}{parts.get('more')}")
         if "path" in parts:
@@ -393,7 +394,7 @@ def test_which_scheme_a_bare_target_has() -> None:
         ("http://h/é", "contains a space", "%20"),
         ("file://tmp/x", "not absolute", ":///PATH"),
         ("exec://pg_isready", "not absolute", ":///PATH"),
-        ("mysql://u:a/b@h/x", "not encoded", "%2F"),
+        ("mysql://u:1/b@h/x", "not encoded", "%2F"),
         ("http://:a/b@h", "not encoded", "%2F"),
         ("http://u:1#b@h/x", "not encoded", "%2F"),
         ("kafka://u:1/b@h", "not encoded", "%2F"),

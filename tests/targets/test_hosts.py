@@ -11,8 +11,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.probe_steps import hosts
 from service_precheck.system import clock
-from service_precheck.targets import schemes
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar, schemes
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
 from tests.helpers.ports import free_port

@@ -12,8 +12,8 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.probe_steps import connections
 from service_precheck.system import clock
 from service_precheck.targets import schemes
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.options import security
-from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import AnyOption, Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 from tests.helpers.errors import reports

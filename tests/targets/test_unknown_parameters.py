@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.errors import UsageError
+from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing.grammar import parse, parse_all
 
 NOTE = "the gate does not know ?magic=, and ignores it"
 

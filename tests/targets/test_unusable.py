@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.errors import UsageError
+from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Node, leaves, may_start_without
-from service_precheck.targets.parsing.grammar import parse_all
 
 START = "#timeout=2m#on-timeout=start"
 
@@ -65,7 +65,7 @@ def test_missing_variable(text: str) -> None:
         "",
         "postgresql://app:hunter2@db/shop\n",
         "postgresql://app:hunter2@db:port/shop",
-        "postgresql://app:hun/ter2@db/shop",
+        "postgresql://app:12/ter2@db/shop",
         "postgresql://app:x@db/shop?sslmode=hunter2",
         "postgresql://app:hunter2@$(HOST)/shop",
         "postgresql://hunter2",
@@ -104,8 +104,12 @@ def test_unusable_value(value: str, form: str) -> None:
         (f"http://env(A)#role=primary{START}", "no such option"),
         (f"http://api#nonsense=env(A){START}", "option"),
         (f"http://api:99999#header=env(A){START}", "port"),
-        (f"http://api/env(API_TOKEN){START}", "looks like a secret"),
-        (f"postgresql://env(A)/shop#role=primary{START}", "user"),
+        (f"http://bad!host/env(A){START}", "host name is not valid"),
+        (f"postgresql://app:env(A)@db?sslcrl=/crl{START}", "sslcrl"),
+        (f"postgresql://db/shop#role=primary{START}", "user"),
+        (f"postgresql://app@env(A):env(B)/shop?sslmode=requre{START}", "TLS mode is unknown"),
+        (f"jdbc:sqlserver://env(A)#verify-ca{START}", "no such option"),
+        (f"env(A)#role=primary#role=replica{START}", "twice"),
         (f"postgresql://app@db/shop#password-env=A#role=boss{START}", "boss"),
         (f"$$(A){START}", "Kubernetes"),
         (f"${{A}}{START}", "shell variable that was not expanded"),
@@ -114,7 +118,7 @@ def test_unusable_value(value: str, form: str) -> None:
         (f"any(env(A){START}, db", "not closed"),
         pytest.param(f"any({'env(A), ' * 101}db){START}", "100 times", id="many variables"),
         (f"atleast(3, env(A), db){START}", "out of range"),
-        (f"any(env(A),\ndb){START}", "A is not set"),
+        (f"any(env(A),\ndb){START}", "several lines"),
     ],
 )
 def test_own_error(text: str, words: str) -> None:
@@ -142,6 +146,7 @@ def test_other_members_stay(text: str, expected: list[bool]) -> None:
     [
         ("#privilege=insert", "needs a table"),
         ("#tabel=orders", "#table"),
+        ("#role=primary#max-lag=5s", "does not work with"),
         ("#migration-tool=flyway", "without a migration to wait for"),
         ("#migration=V2#migration-tool=flyway", "not an id"),
     ],
@@ -150,6 +155,18 @@ def test_good_url_gets_no_blame(options: str, words: str) -> None:
     """Options that fit no address are an error, also after a variable with the whole URL."""
     with pytest.raises(UsageError, match=words):
         read(f"env(URL){options}{START}", URL="postgresql://app:hunter2@db/shop")
+
+
+def test_good_host_gets_no_blame() -> None:
+    """The user has typed the path, so no other host would help."""
+    with pytest.raises(UsageError, match="not a number"):
+        read(f"redis://env(HOST)/shop{START}", HOST="cache")
+
+
+def test_a_secret_in_a_path() -> None:
+    """Another value would not make the place safe, so the gate does not skip the target."""
+    with pytest.raises(UsageError, match="looks like a secret"):
+        read(f"http://api/env(API_TOKEN){START}", API_TOKEN="hunter2")
 
 
 def test_variables_of_the_group() -> None:

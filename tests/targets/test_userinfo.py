@@ -1,35 +1,39 @@
-"""A URL is an error if its login may end at another `@` than the gate assumes."""
+"""Where the credentials in a URL end. If that is in doubt, the URL is an error."""
 
 from __future__ import annotations
 
+import re
+from contextlib import suppress
+
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
 from service_precheck.core.errors import UsageError
+from service_precheck.targets.auto import merged
+from service_precheck.targets.building.guessed import discover
+from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing.grammar import parse
 
 
 @pytest.mark.parametrize(
     "url",
     [
-        "postgresql+psycopg2://postgres:/Zq@postgres:5432/shop",
         "postgresql+psycopg2://app:8374/Zq@db/shop",
-        "postgresql+psycopg2://app:Zq/8374@db:5432/shop",
         "postgresql+psycopg2://app:8374@Zq@db/shop",
         "postgresql+psycopg2://app:8374/Zq?a=b@db/shop",
         "postgresql+psycopg2://app:Zq@#8374@db/shop",
         "db+postgresql://app:8374@Zq@db/shop",
-        "postgresql://postgres:/Zq@postgres/shop",
         "postgresql://app:8374/Zq@db/shop?sslmode=disable",
         "postgresql://app:8374?Zq=b@db/shop",
         "r2dbc:postgresql://app:8374/Zq@db/shop",
-        "mysql+pymysql://app:Zq/8374@db/shop",
         "mysql://app:8374/Zq@db",
+        "redis://Zq?8374@cache:6379",
+        "postgresql://db:x/shop?password=8374@Zq",
+        "http://app:Zq/8374@api",
         "mysql://app:a@Zq/8374@db/shop",
         "mongodb://app:8374@Zq@db/shop",
         "mongodb+srv://app:8374@Zq@db.example.net",
-        "redis://default:/Zq@cache/0",
-        "amqp://app:/Zq@broker",
         "any(b:1, postgresql+psycopg2://app:8374/Zq@db/shop)",
     ],
 )
@@ -103,3 +107,83 @@ def test_a_plus_sign(url: str, has_note: bool) -> None:
     (target,) = leaves(parse(url))
     assert target.password.reveal() == "a+b"
     assert ["%2B" in note for note in target.notes] == [True] * has_note
+
+
+@pytest.mark.parametrize(
+    "password", ["ab/Cd+9=", "ab?Cd9", "/Zq", "12a/b?c=d", "123456/a", "a#b/c"]
+)
+@pytest.mark.parametrize(
+    "start",
+    [
+        "postgresql://app",
+        "mysql+pymysql://app",
+        "r2dbc:postgresql://app",
+        "redis://",
+        "amqp://app",
+        "mongodb://app",
+        "mssql://app",
+        "sqlserver://app",
+    ],
+)
+def test_a_pasted_password(start: str, password: str) -> None:
+    """With one `@`, and no port after the first colon, the password ends at the `@`."""
+    variables = {"URL": f"{start}:{password}@db/1"}
+    (target,) = leaves(parse_all([("env(URL)", "")], variables, probed=False))
+    assert (target.host.partition("\\")[0], target.password.reveal()) == ("db", password)
+    if not start.startswith("sqlserver"):
+        (guess,) = discover(variables, merged(()), (), None).targets
+        assert [leaf.host for leaf in leaves(guess)] == ["db"]
+
+
+# Each password has a marker, so that a test finds any part of it.
+PIECES = st.sampled_from((*"/?+=:,;&#[]!$@", "Zq", "zq=", "8374", "password="))
+PASSWORDS = st.lists(PIECES, min_size=1, max_size=6).map("".join)
+SCHEMES = st.sampled_from(("postgresql", "postgresql+psycopg", "mysql+pymysql", "mssql+pymssql"))
+ENDS = st.sampled_from(("db", "db:7", "db/shop", "db:7/shop", "db/shop?charset=utf8"))
+
+
+def output_for(url: str) -> tuple[str, str | None]:
+    """Return all that `env(URL)` and `auto` show or look up, and the password if there is one."""
+    shown = repr(discover({"DATABASE_URL": url}, merged(()), (), None))
+    try:
+        targets = list(leaves(parse_all([("env(URL)", "")], {"URL": url}, probed=False)))
+    except UsageError as error:
+        return f"{shown} {error}", None
+    return f"{shown} {targets} {targets[0].notes}", targets[0].password.reveal()
+
+
+def starts_with_port(password: str) -> bool:
+    """Return True if `app:PASSWORD` also reads as a host with a port."""
+    return bool(re.match(r"\d{1,5}[/?,]", password))
+
+
+@pytest.mark.slow
+@given(SCHEMES, PASSWORDS.filter(lambda text: "@" not in text and "password=" not in text), ENDS)
+def test_the_gate_reads_the_password_that_the_drivers_read(
+    scheme: str, password: str, end: str
+) -> None:
+    """SQLAlchemy accepts all of these URLs, and libpq some. Only a port makes the gate refuse."""
+    from psycopg import ProgrammingError  # noqa: PLC0415 the fast tests need neither
+    from psycopg.conninfo import conninfo_to_dict  # noqa: PLC0415
+    from sqlalchemy import make_url  # noqa: PLC0415
+
+    url = f"{scheme}://app:{password}@{end}"
+    shown, ours = output_for(url)
+    assert make_url(url).password == password
+    if starts_with_port(password) and ours != password:
+        return
+    assert ours == password
+    assert "://db:" in shown or "@db" in shown
+    with suppress(ProgrammingError):
+        # libpq stops at a slash. It then finds no password, and fails at the invalid port.
+        assert conninfo_to_dict(url).get("password", ours) == ours
+
+
+@pytest.mark.slow
+@given(SCHEMES | st.sampled_from(("redis", "amqp", "mongodb")), PASSWORDS, ENDS)
+def test_no_part_of_a_password_shows(scheme: str, password: str, end: str) -> None:
+    """However the gate reads a URL, the password is neither in the output nor in a host."""
+    url = f"{scheme}://app:{password}@{end}"
+    shown, _ = output_for(url)
+    assert "zq" not in shown.lower()
+    assert "8374" not in shown

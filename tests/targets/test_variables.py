@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 from service_precheck.core.errors import UsageError
 from service_precheck.core.secrets import Secrets, printable
 from service_precheck.protocols.exec import ARG
+from service_precheck.targets.grammar import lines, parse_all
 from service_precheck.targets.groups import Group, leaves
-from service_precheck.targets.parsing.grammar import lines, parse_all
 from service_precheck.targets.target import NAME, OPTIONAL, Target
 
 ODD = "a#b@c,d%e)f:g/h?i&j$(HOST) env(HOST) ${PORT}"
@@ -156,7 +156,7 @@ def test_a_variable_in_place_of_a_setting() -> None:
     variables = {"MORE": "user=app password=hunter22"}
     (target,) = leaves(parse_all([("host=db env(MORE)", "")], variables))
     assert (target.user, target.password.reveal()) == ("app", "hunter22")
-    with pytest.raises(UsageError, match="MORE looks like a secret"):
+    with pytest.raises(UsageError, match="the output would show"):
         parse_all([("host=db user=app dbname=env(MORE)", "")], variables)
 
 
@@ -267,7 +267,7 @@ def test_errors(text: str, message: str) -> None:
         "http://henv(EMPTY)/health",
         "postgresql://app@db/env(EMPTY)",
         "postgresql://env(EMPTY)@db",
-        "host=db password=env(EMPTY) user=app",
+        "host=db dbname=env(EMPTY) user=app",
         "any(a, kube://ns/pod#selector=a=env(EMPTY)#absent)",
     ],
 )
@@ -281,6 +281,12 @@ def test_passwords_and_arguments_may_be_empty() -> None:
     """An empty password or argument does not change what the target checks."""
     for text in ("redis://:{}@h", "postgresql://a@db/?password={}", "exec:///bin/echo#arg=a{}"):
         assert read(text.format("env(EMPTY)")) == read(text.format(""))
+
+
+def test_a_variable_cannot_name_an_option() -> None:
+    """Whoever sets the variable could otherwise add `#optional`."""
+    with pytest.raises(UsageError, match="cannot be the name of an option"):
+        read("db:5432#env(HOST)")
 
 
 def test_a_dollar_is_not_always_a_variable() -> None:
@@ -317,7 +323,7 @@ def test_a_value_in_place_of_a_name() -> None:
         ("env(V)", "postgresql://app:Secret9x@db/shop"),
         ("env(V):5432", "db"),
         ("any(a:1, db:env(V))", "5432"),
-        ("app:env(V)@tcp(db:3306)/shop", "Secret9x"),
+        ("host=db dbname=env(V)", "shop"),
     ],
 )
 def test_white_space_around_a_value_is_an_error(text: str, plain: str, value: str) -> None:
@@ -391,6 +397,8 @@ SECRETS = {
         "http://api#token-file=env(BOT_TOKEN)",
         "http://api#header-file=X-Key=env(BOT_TOKEN)",
         "http://env(BOT_TOKEN):x@api",
+        "jdbc:ch:https://env(BOT_TOKEN):x@db",
+        "host=db user=app dbname=env(BOT_TOKEN)",
         "redis://cache#password-file=env(DB_PASSWORD)",
         "redis://cache#key=env(DBURL)",
         "db:1#name=env(DBURL)",
@@ -420,6 +428,7 @@ def test_a_secret_variable_is_rejected_where_it_would_be_shown(text: str) -> Non
         "http://api#header=Authorization: Bearer env(BOT_TOKEN)",
         "http://api#proxy=env(PROXY)",
         "env(DBURL)#role=primary",
+        "mongodb://db/?authMechanismProperties=AWS_SESSION_TOKEN:env(BOT_TOKEN)",
         "env(DSN)",
         "any(a:1#name=a, env(DB_SECRET))",
         "http://env(KEYCLOAK_HOST)/health",
@@ -499,7 +508,7 @@ def test_yaml_splits_at_commas() -> None:
         ("env(V)", "exec+driver:///bin/true"),
         ("env(V)/bin/true", "exec://"),
         ("env(V):///bin/true", "exec"),
-        ("env(START)env(V)", "ec:///bin/true"),
+        ("env(V)env(END)", "ex"),
         ("any(db:1, env(V))", "exec:///bin/true"),
         ("not(env(V))", "exec:///bin/true"),
         ("env(V)", "not(db:1)"),
@@ -510,7 +519,7 @@ def test_yaml_splits_at_commas() -> None:
 def test_a_value_is_only_an_address(text: str, value: str) -> None:
     """A changed address cannot make the gate run a program or open."""
     with pytest.raises(UsageError, match=r"variable V contains a (program|group)"):
-        parse_all([(text, "")], {"V": value, "START": "ex"})
+        parse_all([(text, "")], {"V": value, "END": "ec:///bin/true"})
 
 
 def test_a_program_in_a_value_is_unusable() -> None:

@@ -34,13 +34,6 @@ class TlsScheme(NamedTuple):
     aliases: tuple[str, ...] = ()
 
 
-class UrlReader(NamedTuple):
-    """A module under `protocols` that reads the URLs of drivers with these schemes."""
-
-    module: str
-    schemes: tuple[str, ...]
-
-
 class Substitute(NamedTuple):
     """The target that proves the most about a URL for whose scheme we have no probe.
 
@@ -97,7 +90,6 @@ class KnownService(NamedTuple):
     category: Category = Category.SERVICE
     probe: str = ""
     tls: TlsScheme | None = None
-    url_reader: UrlReader | None = None
     substitutes: tuple[Substitute, ...] = ()
     aliases: tuple[str, ...] = ()
     products: tuple[str, ...] = ()

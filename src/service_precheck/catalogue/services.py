@@ -10,15 +10,10 @@ from .rows import (
     NativePorts,
     Substitute,
     TlsScheme,
-    UrlReader,
 )
 
 # An anonymous login, and the result code 0 (RFC 4511 section 4.2).
 _LDAP_LOGIN = r"#send=0\x0c\x02\x01\x01\x60\x07\x02\x01\x03\x04\0\x80\0#expect=\x0a\x01\0"
-# django-environ adds the major version to the scheme, and an s for TLS.
-_HAYSTACK_SCHEMES = tuple(
-    f"elasticsearch{version}{tls}" for version in ("", "2", "5", "7") for tls in ("", "s")
-)
 
 SERVICES = (
     KnownService("dns", probe="dns", urls_name_servers=False),
@@ -38,7 +33,6 @@ SERVICES = (
         "mysql",
         Category.DATABASE,
         probe="mysql.probe",
-        url_reader=UrlReader("mysql.urls", ("mysql",)),
         aliases=("mysql2", "mysqli", "mariadb", "trilogy", "mysqlgis", "mysql-connector"),
         ports=(3306,),
         negotiates_tls=True,
@@ -52,7 +46,6 @@ SERVICES = (
         "postgresql",
         Category.DATABASE,
         probe="postgresql.probe",
-        url_reader=UrlReader("postgresql.urls", ("postgresql",)),
         aliases=(
             *("postgres", "pg", "pgsql", "psql", "ecto", "postgis", "pgx", "pgx5", "pgmq"),
             *("timescale", "timescaledb", "timescalegis"),
@@ -68,7 +61,6 @@ SERVICES = (
         Category.CACHE,
         probe="redis.probe",
         tls=TlsScheme("rediss", aliases=("valkeys",)),
-        url_reader=UrlReader("redis.urls", ("redis", "rediss", "sentinel")),
         aliases=("valkey", "rediscache"),
         products=("dragonfly", "keydb"),
         ports=(6379,),
@@ -77,7 +69,6 @@ SERVICES = (
         "memcached",
         Category.CACHE,
         probe="memcached",
-        url_reader=UrlReader("memcached", ("memcached",)),
         aliases=("memcache", "pymemcache", "pylibmc"),
         ports=(11211,),
     ),
@@ -85,7 +76,6 @@ SERVICES = (
         "mongodb",
         Category.DATABASE,
         probe="mongodb.probe",
-        url_reader=UrlReader("mongodb.urls", ("mongodb", "mongodb+srv")),
         products=("mongo",),
         ports=(27017,),
         has_quorum=True,
@@ -130,7 +120,6 @@ SERVICES = (
         Category.QUEUE,
         probe="amqp.probe",
         tls=TlsScheme("amqps", 5671),
-        url_reader=UrlReader("amqp.urls", ("amqp", "amqps", "pyamqp", "librabbitmq")),
         aliases=("pyamqp", "librabbitmq"),
         products=("rabbitmq",),
         nicknames=("rabbit",),
@@ -140,7 +129,6 @@ SERVICES = (
         "nats",
         Category.QUEUE,
         probe="nats.probe",
-        url_reader=UrlReader("nats.urls", ("nats",)),
         ports=(4222,),
         has_quorum=True,
         has_other_protocols=True,
@@ -158,7 +146,6 @@ SERVICES = (
         "elasticsearch",
         Category.DATABASE,
         probe="elasticsearch.probe",
-        url_reader=UrlReader("elasticsearch.urls", _HAYSTACK_SCHEMES),
         aliases=("opensearch",),
         nicknames=("es", "elastic"),
         shared_ports=(9200,),
@@ -183,7 +170,6 @@ SERVICES = (
         "clickhouse",
         Category.DATABASE,
         probe="http.clickhouse",
-        url_reader=UrlReader("http.clickhouse", ("clickhouse",)),
         aliases=("ch", "clickhousedb"),
         shared_ports=(8123, 9000, 8443, 9440),
         native=NativePorts("ClickHouse", (9000, 9440), http=8123, https=8443),

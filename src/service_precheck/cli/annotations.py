@@ -7,8 +7,8 @@ annotation. See https://kubernetes.io/docs/concepts/workloads/pods/downward-api/
 import os
 
 from service_precheck.arguments import opening_reason
+from service_precheck.targets.grammar import lines
 from service_precheck.targets.masking import mask
-from service_precheck.targets.parsing.grammar import lines
 
 TARGETS_FILE = "wait-for"
 REASON_FILE = "open"

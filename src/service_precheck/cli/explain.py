@@ -10,9 +10,9 @@ from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
 from service_precheck.probe_steps.auto import discover_here
 from service_precheck.report.explanation import explained, explained_auto
+from service_precheck.targets.auto import merged
 from service_precheck.targets.groups import is_auto
 from service_precheck.targets.masking import mask
-from service_precheck.targets.parsing.auto import merged
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import PATH
 

@@ -31,9 +31,9 @@ from service_precheck.report.words import opened_unchecked
 from service_precheck.system import cleanup
 from service_precheck.system.environment import detect_runtime
 from service_precheck.targets import schemes
+from service_precheck.targets.advice.foreign_syntax import foreign_start
+from service_precheck.targets.grammar import TARGETS_VARIABLE
 from service_precheck.targets.groups import Group
-from service_precheck.targets.parsing.foreign_syntax import foreign_start
-from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 from service_precheck.targets.target import Target
 
 from . import ready_file

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from service_precheck.arguments import SUBCOMMANDS
+from service_precheck.connections.kinds import ALIASES
 from service_precheck.core.errors import closest, invalid
 from service_precheck.report.scheme_help import scheme_help
 from service_precheck.targets import schemes
+from service_precheck.targets.advice.foreign_schemes import our_scheme
 from service_precheck.targets.groups import AUTO
 from service_precheck.targets.masking import mask
-from service_precheck.targets.parsing.foreign_schemes import our_scheme
 
 from . import gate, subcommands
 from .syntax import Syntax
@@ -52,7 +53,7 @@ def _page(topic: str) -> str:
     if name == "wait":
         return gate.help_text(gate.WAIT)
     if name == AUTO:
-        from service_precheck.targets.parsing import auto  # noqa: PLC0415 the gate loads this module
+        from service_precheck.targets import auto  # noqa: PLC0415 the gate loads this module
 
         return scheme_help(auto.SCHEME)
     if name in SUBCOMMANDS:
@@ -64,7 +65,7 @@ def _page(topic: str) -> str:
         problem = f"the package that adds {name}:// does not load: {error}"
         raise invalid(problem, "reinstall or uninstall that package") from None
     if scheme is None:
-        similar = closest(name, (*SUBCOMMANDS, *schemes.names(), *schemes.ALIASES), 0.7)
+        similar = closest(name, (*SUBCOMMANDS, *schemes.names(), *ALIASES), 0.7)
         advice = f"did you mean {similar}?" if similar else "precheck help wait lists the schemes"
         raise invalid(f"{mask(topic)!r} is not a scheme or a subcommand", advice)
     return scheme_help(scheme)

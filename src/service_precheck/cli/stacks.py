@@ -15,8 +15,8 @@ from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
 from service_precheck.stack.inputs.manifests import Inputs, read_stacks
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.targets.advice.foreign_syntax import Operand
 from service_precheck.targets.masking import mask
-from service_precheck.targets.parsing.foreign_syntax import Operand
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, PATH, TEXT
 

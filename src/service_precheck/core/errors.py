@@ -10,7 +10,8 @@ from __future__ import annotations
 import errno
 import re
 import shlex
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from enum import Enum, auto
 from typing import Literal, NamedTuple
 
@@ -35,15 +36,12 @@ class ErrorKind(Enum):
     """The kinds of invalid input that some callers handle in their own way."""
 
     OTHER = auto()
-    # The parser can read each part of a target, but the scheme's check rejects the whole.
-    COMBINATION = auto()
-    # An option lacks its #. The error's `corrected` replaces only its `part`.
-    MISPLACED_OPTION = auto()
-    # The message quotes no input. A mask in it would reveal a password such as `postgres`.
-    OWN_WORDS = auto()
+    # The credentials are missing, or do not fit together.
+    CREDENTIALS = auto()
+    # No value of a variable can correct the error, so `#on-timeout=start` does not skip it.
+    OWN_TEXT = auto()
     PATH_WITHOUT_SCHEME = auto()
     UNCLOSED_GROUP = auto()
-    UNKNOWN_OPTION = auto()
     # An environment variable is not set.
     UNSET = auto()
     # A variable is empty or badly encoded. The message does not quote its value.
@@ -56,7 +54,8 @@ class InvalidInput(NamedTuple):
     `problem` states what is wrong, and `correction` what to write instead. `place` says where the
     input is ("argument 2", "targets.txt:7"), and `given` is its text with the secrets masked.
     `position` is the number of the character at which the problem starts, from 1, if it is known.
-    The other attributes are internal.
+    `option` is the name of the option that has the problem, or "". The other attributes are
+    internal.
     """
 
     problem: str
@@ -65,10 +64,11 @@ class InvalidInput(NamedTuple):
     given: Masked | Literal[""] = ""
     position: int | None = None
     kind: ErrorKind = ErrorKind.OTHER
+    option: str = ""
     # Only the parser sets the rest, which may contain secrets. `masking.for_display` removes it.
     part: str = ""  # the text at which the problem starts
     member: str = ""  # the text of the target that contains `part`
-    corrected: str = ""  # replaces `correction` if users may see the address in `member`
+    corrected: str = ""  # a better address, or with a # a better `part`; shown only if harmless
     remark: str = ""  # follows the correction
 
     def __repr__(self) -> str:
@@ -76,8 +76,11 @@ class InvalidInput(NamedTuple):
 
     def __str__(self) -> str:
         given = self.given if len(self.given) <= 200 else f"{self.given[:200]}..."
-        character = f"character {self.position}" if self.position else ""
-        place = ", ".join(part for part in (self.place, character) if part)
+        # `given` masks all options, so their names help more than their positions.
+        detail = f"character {self.position}" if self.position else ""
+        if self.option:
+            detail = "" if f"#{self.option}" in self.problem else f"#{self.option}"
+        place = ", ".join(part for part in (self.place, detail) if part)
         where = ": ".join(part for part in (place, given and repr(given)) if part)
         text = f"{self.problem} ({where})" if where else self.problem
         text = f"{text}; {self.correction}" if self.correction else text
@@ -113,6 +116,15 @@ def invalid(
 ) -> UsageError:
     """Return the exception for one error: `raise invalid("the port is missing", "add :PORT")`."""
     return UsageError(InvalidInput(problem, correction, place, given, part=part))
+
+
+@contextmanager
+def in_member(text: str) -> Iterator[None]:
+    """Record in which target of a group the errors in this block are."""
+    try:
+        yield
+    except UsageError as error:
+        raise UsageError(*(found._replace(member=text) for found in error.errors)) from None
 
 
 class NotReady(PrecheckError):

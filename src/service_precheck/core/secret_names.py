@@ -65,6 +65,15 @@ def may_be_secret_header(name: str) -> bool:
     return may_be_secret(name) or bool(re.search(_IN_HEADERS, name.lower()))
 
 
+def password_start(text: str) -> int:
+    """Return the position after the first `password=` or a synonym, or 0 if there is none.
+
+    As in libpq and ADO.NET, there may be white space before the `=`.
+    """
+    found = "=" in text and re.search(r"(?:password|passwd|pwd|psw)\s*=", text, re.IGNORECASE)
+    return found.end() if found else 0
+
+
 def _normalised(name: str) -> str:
     """Return a name in lower case, with `_` before each of its words."""
     return "_" + name.lower().replace("-", "_").replace(".", "_")

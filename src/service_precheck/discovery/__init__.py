@@ -2,7 +2,7 @@
 
 | module | what it knows |
 |---|---|
-| `guesses` | `discover(settings)`: the targets with their evidence, and the skipped settings |
+| `guesses` | `search(settings)`: the connections with their evidence, and the skipped settings |
 | `servers` | which kind of server a setting names, and its port |
 | `values` | which hosts a value contains |
 | `keys` | what the name of a setting says; the stack's commands use it, too |

@@ -61,10 +61,6 @@ _ENDINGS = {
 }
 # These count only after a backing service: in `REDIS_IP`, but not in `POD_IP`.
 _BACKING_ENDINGS = _endings(Meaning.URL, "conn str string connectionstring") | {"ip": Meaning.HOST}
-# The name of each address contains one of these, in lower case.
-ADDRESS_CLUE = re.compile(
-    "addr|broker|conn|datasource|dsn|fqdn|host|ip|nodes|point|quorum|seeds|server|str|ur[il]"
-)
 _WHOLE_NAMES = {"h": Meaning.HOST, "u": Meaning.CREDENTIAL, "chown": Meaning.CREDENTIAL}
 # Unlike `PROXY_PASS`, these are not passwords.
 _PROXY_DIRECTIVES = ("ProxyPass", "fastcgi_pass", "grpc_pass", "proxy_pass", "uwsgi_pass")

@@ -2,14 +2,12 @@
 
 import re
 from collections.abc import Mapping
-from functools import lru_cache
 
 from service_precheck.catalogue.lookup import BACKING_SERVICES
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.net.addresses import is_address, read_port
 
 from .keys import (
-    ADDRESS_CLUE,
     CATEGORIES,
     DRIVER_ENDINGS,
     Key,
@@ -26,13 +24,6 @@ _BY_SHARED_PORT = {port: service for service in BACKING_SERVICES for port in ser
 # If nothing shows the kind of a database or its port, one of these must answer.
 _USUAL_DATABASES = (_BY_PORT[5432], _BY_PORT[3306])
 _SQL_SERVER = _BY_PORT[1433]
-_CLUES = (
-    *CATEGORIES,
-    *(word for service in BACKING_SERVICES for word in (*service.words, *service.nicknames)),
-    *map(str, _BY_PORT),
-    *("conn", "dsn"),
-)
-_WORD = re.compile(r"[a-z][a-z\d]*|(?<=:)\d+")
 _URL_WITHOUT_PORT = re.compile(r"\w+://[\w.-]+/?")
 # See "Environment variables" in the documentation of Kubernetes' Services.
 _PORT_LINK = r"_PORT_\d+_(?:TCP|UDP|SCTP)(?:_[A-Z]+)?$"
@@ -63,7 +54,7 @@ class Settings:
         Raises Skip if the setting seems to be about one, but yields none.
         """
         value = self.values[name]
-        if not value or not self._has_clue(name, value):
+        if not value:
             return []
         key = key_named(name)
         if key.meaning in (Meaning.CREDENTIAL, Meaning.PORT):
@@ -72,9 +63,9 @@ class Settings:
         try:
             if len(value) > MAX_VALUE_LENGTH:
                 raise Skip("its value is too long")
-            if key.says_host and _URL_WITHOUT_PORT.fullmatch(value) and (port := self._port(key)):
-                value = f"{value.rstrip('/')}:{port}"
             addresses = addresses_in(value)
+            if key.says_host and _URL_WITHOUT_PORT.fullmatch(value) and (port := self._port(key)):
+                addresses = [address._replace(port=port) for address in addresses]
             found = [server for one in addresses for server in self._complete(key, one)]
         except Skip:
             if is_expected:
@@ -89,19 +80,6 @@ class Settings:
         if is_expected and not found:
             raise Skip("it is not the address of a database, cache, queue or search server")
         return found
-
-    def _has_clue(self, name: str, value: str) -> bool:
-        """Return False for most unrelated settings. Reading all names would slow the start."""
-        if "=" in value or "(" in value:
-            return True
-        if ":" not in value and not ADDRESS_CLUE.search(name.lower()):
-            return False
-        if not (name.isupper() or name.islower()):
-            return True
-        port = self._by_letters.get(_letters(name).rpartition("host")[0] + "port", "")
-        return any(
-            map(_is_clue, _WORD.findall(f"{name} {value[:MAX_VALUE_LENGTH]} :{port}".lower()))
-        )
 
     def _is_switched_off(self, key: Key) -> bool:
         """Return True beside `REDIS_ENABLED=false` or `DB_TYPE=sqlite`."""
@@ -183,11 +161,6 @@ def _at_default_ports(address: Address, *services: KnownService) -> list[Address
         address._replace(service=known, port=known.default_port, is_assumed=True)
         for known in services
     ]
-
-
-@lru_cache(maxsize=1024)
-def _is_clue(word: str) -> bool:
-    return word.startswith(_CLUES)
 
 
 def _letters(name: str) -> str:

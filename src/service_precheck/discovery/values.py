@@ -1,24 +1,24 @@
-"""Read the addresses in a value: URLs, drivers' connection strings, and lists of hosts.
+"""Find the addresses in a value: a connection string, URLs in a longer text, or a list of hosts.
 
-Only hosts and ports leave this module. If a part of a password could pass for a host, the value
-counts as unreadable.
+`connections` reads each string. Only hosts and ports leave this module. If a part of a password
+could pass for a host, the value counts as unreadable.
 """
 
 import re
-from contextlib import suppress
 from itertools import pairwise, takewhile
 from typing import NamedTuple
 
 from service_precheck.catalogue.lookup import default_port, service_named, tls_schemes
 from service_precheck.catalogue.rows import KnownService
+from service_precheck.connections import reader
+from service_precheck.connections.connection import Connection
+from service_precheck.connections.demands import Tls
+from service_precheck.connections.hosts import read_host
+from service_precheck.connections.kinds import Format, kind_of
+from service_precheck.connections.text import Text
 from service_precheck.core.errors import UsageError
-from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
-from service_precheck.targets.drivers import driver_urls
-from service_precheck.targets.groups import leaves
-from service_precheck.targets.options.readiness import IS_SENTINEL, SENTINEL, SRV
-from service_precheck.targets.options.security import UNIX_SOCKET, wants_tls
-from service_precheck.targets.parsing.grammar import parse_all
-from service_precheck.targets.target import password_start
+from service_precheck.core.secret_names import password_start
+from service_precheck.net.addresses import is_address, is_name, one_spelling
 
 from .keys import products_in
 
@@ -29,6 +29,7 @@ _SOCKET = "it names a Unix socket"
 # These schemes do not show the protocol.
 _TLS_TRANSPORTS = ("tls", "ssl", "sasl_ssl")
 _TRANSPORTS = ("tcp", "plaintext", "sasl_plaintext", *_TLS_TRANSPORTS)
+_WEB = ("http", "https")
 # JDBC has its credentials in parameters, as in `jdbc:mysql://db/shop?user=a@b`, or elsewhere.
 _JDBC_WITHOUT_USERINFO = r"jdbc:\w+://[^@?/]+/[\w-]*(?:\?|$)"
 # The position before `SCHEME://`, at the start of a value or after a separator.
@@ -67,12 +68,9 @@ class Address(NamedTuple):
 
 def addresses_in(value: str) -> list[Address]:
     """Return the addresses in a value, which may be for any kind of server. Raises Skip."""
-    if "://" not in value and driver_urls.has_reader(value):
-        return _as_driver_reads(value)
-    if driver_urls.is_dotnet(value) and not driver_urls.is_dotnet_redis(value):
-        return _in_keywords(value)
-    if "://" not in value:
-        return _in_list(value)
+    form = kind_of(value).format
+    if "://" not in value or form is Format.DOTNET:
+        return _in_list(value) if form is Format.BARE else _in_string(value)
     options = re.split(r"\s-", value) if value.startswith("-") else [value]
     return [
         address._replace(option=position)
@@ -102,94 +100,59 @@ def _leading_url(text: str) -> str:
 
 
 def _in_url(text: str) -> list[Address]:
-    """Return the addresses of the URL at the start of a text."""
+    """Return the addresses of the URL at the start of a text, if it may be a backing service's."""
     url = _leading_url(text)
-    scheme, _, after = url.partition("://")
-    scheme = scheme.lower()
-    authority = re.split("[/?]", after)[0]
-    if password_start(authority) and not url.startswith(driver_urls.SQL_SERVER):
-        # In `redis://cache,password=a,b`, the password would pass for further hosts.
+    kind = kind_of(url)
+    if "@" not in url and kind.format is not Format.SQL_SERVER:
+        # Some drivers for Java write their properties after a semicolon.
+        url = url.partition(";")[0]
+    may_be_server = kind.service or kind.scheme in (*_WEB, *_TRANSPORTS) or _service(kind.scheme)
+    return _in_string(url) if may_be_server else []
+
+
+def _service(scheme: str) -> KnownService | None:
+    return next((known for known in products_in(scheme) if known.category.is_backing_service), None)
+
+
+def _in_string(text: str) -> list[Address]:
+    """Return the addresses in one URL or connection string, even if it has unsupported settings."""
+    try:
+        connection = reader.read(Text(text), {})
+    except UsageError:
+        raise Skip(UNREADABLE) from None
+    if connection.socket:
+        raise Skip(_SOCKET)
+    if not connection.hosts or _may_have_later_hosts(connection):
         raise Skip(UNREADABLE)
-    if scheme in ("http", "https"):
-        has_path = after.removeprefix(authority).strip("/") != ""
-        web = Address("", is_http=True, has_path=has_path, uses_tls=scheme == "https")
-        return [
-            web._replace(host=host, port=port or default_port(scheme))
-            for host, port in _in_authority(after)
-        ]
-    if scheme in _TRANSPORTS:
-        uses_tls = scheme in _TLS_TRANSPORTS
-        return [Address(host, port, uses_tls=uses_tls) for host, port in _in_authority(after)]
-    if driver_urls.has_reader(url):
-        with suppress(UsageError):
-            return _parse(url)
-    # The readers also reject the security settings that a login could not honour.
-    services = [known for known in products_in(scheme) if known.category.is_backing_service]
-    if not services:
-        return []
-    uses_tls = scheme in tls_schemes()
-    is_srv = scheme == "mongodb+srv"
+    scheme = connection.scheme
+    service = service_named("sentinel") if connection.is_sentinel else _service(scheme)
+    # SQL Server starts TLS inside its own protocol.
+    demands_tls = connection.demands.tls >= Tls.ENCRYPTED and not scheme.startswith("mssql")
     return [
-        Address(host, port or default_port(scheme), services[0], uses_tls=uses_tls, is_srv=is_srv)
-        for host, port in _in_authority(after)
+        Address(
+            _checked(host),
+            port or (None if scheme in _TRANSPORTS else default_port(scheme)),
+            service,
+            is_database=bool(connection.database),
+            is_http=scheme in _WEB,
+            has_path=connection.path.strip("/") != "" or bool(connection.query),
+            uses_tls=demands_tls or scheme in (*_TLS_TRANSPORTS, *tls_schemes()),
+            is_srv=connection.is_srv,
+        )
+        for host, port in connection.hosts
     ]
 
 
-def _in_authority(text: str) -> list[tuple[str, int | None]]:
-    """Return the hosts and ports at the start of the text after a URL's `://`."""
-    authority = re.split("[/?;]", text)[0]
-    if "@" in text.removeprefix(authority):
-        # In `redis://app:12/34@cache`, the user and the password would pass for a host and a port.
-        raise Skip(UNREADABLE)
-    return [_host_and_port(part) for part in authority.rpartition("@")[2].split(",")]
+def _may_have_later_hosts(connection: Connection) -> bool:
+    """Return True if the hosts may be parts of a password, although the string is valid.
 
-
-def _as_driver_reads(value: str) -> list[Address]:
-    try:
-        return _parse(value)
-    except UsageError:
-        raise Skip(UNREADABLE) from None
-
-
-def _parse(value: str) -> list[Address]:
-    """Read a value as `env(NAME)` does, which accepts no options in it. Raises UsageError."""
-    found = []
-    for target in leaves(parse_all([("env(VALUE)", "")], {"VALUE": value}, probed=False)):
-        if target.is_set(UNIX_SOCKET):
-            raise Skip(_SOCKET)
-        if not target.hosts:
-            raise Skip(UNREADABLE)
-        is_sentinel = target.is_set(SENTINEL) or target.is_set(IS_SENTINEL)
-        service = service_named("sentinel" if is_sentinel else target.scheme.name.split("+")[0])
-        uses_tls = not target.scheme.has_driver and wants_tls(target)
-        for host, port in target.hosts:
-            found.append(
-                Address(_checked(host), port, service, uses_tls=uses_tls, is_srv=target.is_set(SRV))
-            )
-    return found
-
-
-def _in_keywords(value: str) -> list[Address]:
-    """Return the addresses in a connection string of .NET or ODBC: `Server=db;Port=5432`."""
-    from service_precheck.targets.drivers.dotnet import strings  # noqa: PLC0415 rarely used
-
-    try:
-        settings = strings.split_at_semicolons(value)
-    except UsageError:
-        raise Skip(UNREADABLE) from None
-    given = {setting.keyword: setting.value for setting in settings}
-    server = given.get("host") or given.get("server") or given.get("datasource", "")
-    if server.endswith(DATABASE_FILES) and "datasource" in given:
-        return []
-    service = service_named(strings.protocol_of(settings))
-    # SQL Server writes `tcp:HOST,PORT`.
-    hosts = re.sub(r", *(?=\d+$)", ":", server.removeprefix("tcp:"))
-    port = read_port(given.get("port", ""))
-    is_database = "database" in given or "initialcatalog" in given
-    return [
-        Address(address.host, address.port or port, service, is_database)
-        for address in _in_list(hosts)
-    ]
+    Examples are `redis://app:12?a=b@cache` and `redis://cache,password=a@b`. A user who writes such
+    a target sees how the gate reads it, but nobody has asked for a guess.
+    """
+    unknown = (text for name, value, _ in connection.unknown for text in (name, value))
+    rest = (connection.database, connection.path, connection.query, *unknown)
+    userinfo = f"{connection.user}:{connection.password.reveal()}"
+    return any("@" in text for text in rest) or password_start(userinfo) > 0
 
 
 def _in_list(value: str) -> list[Address]:
@@ -215,15 +178,11 @@ def _in_list(value: str) -> list[Address]:
 
 
 def _host_and_port(text: str) -> tuple[str, int | None]:
-    if is_address(text.strip("[]")):
-        return _checked(text.strip("[]")), None
-    host, colon, digits = text.rpartition(":")
-    if not colon:
-        return _checked(text), None
-    port = read_port(digits)
-    if port is None:
-        raise Skip(UNREADABLE)
-    return _checked(host.strip("[]")), port
+    try:
+        host, port = read_host(text)
+    except UsageError:
+        raise Skip(UNREADABLE) from None
+    return _checked(host), port
 
 
 def _checked(host: str) -> str:

@@ -17,9 +17,9 @@ from service_precheck.library import log_notes, look, parsed, require_positive, 
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock, prefork
 from service_precheck.system.environment import CAN_RUN_MONITOR
+from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.masking import mask
-from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.target import (
     DESCRIPTION,
     ON_LOST,

@@ -6,7 +6,6 @@ That is so with Python from python.org on macOS, and with `/precheck` in somebod
 import os
 import ssl
 import sys
-from pathlib import Path
 from typing import NamedTuple
 
 BUNDLES = (
@@ -56,4 +55,7 @@ def is_system_store(path: str) -> bool:
 
 
 def _has_certificates(folder: str) -> bool:
-    return bool(folder) and any(Path(folder).glob("*.0"))
+    try:
+        return any(name.endswith(".0") for name in os.listdir(folder))
+    except OSError:
+        return False

@@ -5,6 +5,8 @@ from service_precheck.core.errors import blocked
 
 # PostgreSQL's false, the same as a text, and the value of a setting.
 _FALSE = ("f", "false", "off")
+# The most rows of a result. The largest public applications have about ten thousand migrations.
+MAX_ALL_ROWS = 100_000
 # The most bytes of a result with many rows.
 MAX_ALL_ROWS_BYTES = 1 << 24
 

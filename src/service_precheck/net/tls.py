@@ -6,12 +6,11 @@ OpenSSL verifies the chain and the host name (RFC 5280, RFC 6125). TLS 1.2 is th
 import os
 import re
 import ssl
+import stat
 import sysconfig
 import threading
 import time
 from contextlib import suppress
-from dataclasses import dataclass, field
-from pathlib import Path
 from typing import cast
 
 from service_precheck.core.causes import Cause
@@ -337,20 +336,20 @@ class Contexts:
             return cached.context
 
 
-@dataclass
 class _CachedContext:
     """A context that several connections share, and the versions of the files that it contains."""
 
-    lock: threading.Lock = field(default_factory=threading.Lock)
-    context: ssl.SSLContext | None = None
-    versions: tuple[object, ...] = ()
+    def __init__(self) -> None:
+        self.lock = threading.Lock()
+        self.context: ssl.SSLContext | None = None
+        self.versions: tuple[object, ...] = ()
 
 
 def refuse_pipes(settings: Settings) -> None:
     """Raise NotReady (`local`) if a file is a pipe, for which OpenSSL might wait forever."""
     for path in (settings.ca, settings.cert, settings.key):
-        with suppress(OSError):
-            if Path(path).is_fifo():
+        with suppress(OSError, ValueError):
+            if stat.S_ISFIFO(os.stat(path).st_mode):
                 hint = "the file is needed more than once, so use a regular file"
                 raise blocked(Cause.LOCAL, f"{path} is a pipe, which can be read only once", hint)
 

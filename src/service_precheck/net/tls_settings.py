@@ -1,11 +1,9 @@
 """The input and the result of a TLS handshake. Unlike `tls`, this module does not load OpenSSL."""
 
-from dataclasses import dataclass
 from typing import NamedTuple
 
 
-@dataclass(frozen=True)
-class Settings:
+class Settings(NamedTuple):
     """The TLS options of a target, which `security.TLS_OPTIONS` defines.
 
     `ca`, `cert` and `key` are paths. The server must select one of the protocols in `alpn`, unless

@@ -6,15 +6,14 @@ from functools import partial
 from service_precheck.core.errors import NotReady
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import escaped
-from service_precheck.discovery.guesses import Discovery, discover
 from service_precheck.discovery.values import Skip
 from service_precheck.net.dns.config import Files
 from service_precheck.system import threads
 from service_precheck.system.environment import detect_runtime
 from service_precheck.system.files import read_bytes
+from service_precheck.targets.auto import FILE, merged
+from service_precheck.targets.building.guessed import Discovery, discover
 from service_precheck.targets.groups import Group, is_auto, leaves, map_leaves
-from service_precheck.targets.options.auto import FILE
-from service_precheck.targets.parsing.auto import merged
 from service_precheck.targets.target import OPTIONAL
 
 from .lenient import with_lenient_probe

@@ -19,13 +19,13 @@ from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.discovery.guesses import ignoring, over_tls
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.net.stream import MESH_SETTLE_SECONDS, PROXY_HINT, SETTLE_SECONDS, Stream
 from service_precheck.net.unexpected import TLS_RECORDS
 from service_precheck.system import clock
 from service_precheck.targets import schemes
+from service_precheck.targets.building.guessed import ignoring, over_tls
 from service_precheck.targets.handshakes import aborted_handshake_hint
 from service_precheck.targets.options.readiness import SRV
 from service_precheck.targets.options.security import INSECURE

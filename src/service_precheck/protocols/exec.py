@@ -14,7 +14,7 @@ from urllib.parse import unquote
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, NotReady, blocked, suggestion
-from service_precheck.core.secret_names import may_be_secret
+from service_precheck.core.secret_names import may_be_secret, password_start
 from service_precheck.core.secrets import Secrets, keep_secret, printable, redacted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
@@ -22,7 +22,7 @@ from service_precheck.system.command import keep_variables, start_command
 from service_precheck.system.environment import child_environment
 from service_precheck.system.files import native_path
 from service_precheck.targets.masking import secrets_in
-from service_precheck.targets.target import Form, Option, Scheme, Target, password_start, quoted
+from service_precheck.targets.target import Form, Option, Scheme, Target, quoted
 from service_precheck.targets.values import TEXT
 
 MAX_LINE_CHARACTERS = 300

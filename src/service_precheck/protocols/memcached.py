@@ -8,12 +8,11 @@ A server with SASL speaks only the binary protocol, and gets the same read in th
 """
 
 import struct
-from collections.abc import Mapping
 from contextlib import suppress
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, invalid
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import unexpected
@@ -21,8 +20,6 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
 from service_precheck.probe_steps import connections
-from service_precheck.targets.drivers.demands import Demands
-from service_precheck.targets.drivers.driver_urls import DriverAddress, pairs, split
 from service_precheck.targets.options import security
 from service_precheck.targets.target import Form, Scheme, Target
 
@@ -88,20 +85,6 @@ def _refusal(peer: str, reply: bytes) -> NotReady:
     if reply.startswith(b"SERVER_ERROR"):
         return blocked(Cause.NOT_READY, f"{peer} cannot answer: {shown}")
     return blocked(Cause.PROTOCOL, f"{peer} sent an unexpected reply: '{shown}'")
-
-
-def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
-    """Return the servers in a URL like `pymemcache://a,b/?key_prefix=shop`. Raises UsageError."""
-    if driver:
-        advice = "write memcached://, with #tls for TLS"
-        raise invalid("the gate does not know this variant of memcached", advice)
-    given = split(url)
-    address = DriverAddress(given.hosts, path=given.path)
-    if given.user or given.password:
-        address.notes.append("the gate cannot log in to memcached, so it ignores the credentials")
-    address.demands = Demands()
-    address.unknown = {name: value for name, value in pairs(url) if value}
-    return address
 
 
 SCHEMES = (

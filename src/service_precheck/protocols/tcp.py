@@ -33,6 +33,10 @@ def _unescaped(text: str) -> bytes:
     return re.sub(_ESCAPE, _escaped_byte, text.encode())
 
 
+def _escaped(text: str) -> str:
+    return text.replace("\\", "\\\\")
+
+
 def _escaped_byte(match: re.Match[bytes]) -> bytes:
     if match["hex"]:
         return bytes([int(match["hex"], 16)])
@@ -60,13 +64,13 @@ def _read_expect(text: str) -> str:
 EACH = Option("each", FLAG, "every address must accept a connection, not just one", False)
 EXPECT = Option(
     "expect",
-    ValueKind("TEXT", _read_expect),
+    ValueKind("TEXT", _read_expect, escape=_escaped),
     "text that the first 4 KiB of the server's reply must contain; write \\xHH for any byte",
     "",
 )
 SEND = Option(
     "send",
-    ValueKind("TEXT", _read_send),
+    ValueKind("TEXT", _read_send, escape=_escaped),
     "text to send first; write \\r\\n for a line end, and \\xHH for any byte",
     "",
     secret=True,

@@ -12,13 +12,13 @@ from collections.abc import Iterable, Iterator
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.text import counted, seconds
-from service_precheck.discovery.guesses import Discovery
 from service_precheck.engine import schedule
 from service_precheck.net.addresses import is_address
 from service_precheck.net.dns.config import DNS_PORT, Config, Files
 from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
+from service_precheck.targets.building.guessed import Discovery
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
 from service_precheck.targets.options.dns import ABSOLUTE, SERVER, TYPE
 from service_precheck.targets.options.proxies import PROXY

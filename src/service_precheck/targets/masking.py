@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Iterator
 from itertools import islice
 
-from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, suggestion
+from service_precheck.core.errors import InvalidInput, Masked, suggestion
 from service_precheck.core.secrets import Secrets
 
 # Only errors need these patterns, so `re` compiles them at their first use.
@@ -64,9 +64,7 @@ def redacted(errors: Iterable[InvalidInput], secrets: tuple[str, ...]) -> tuple[
     """Return the errors with `***` in place of known secrets, which a scheme may quote."""
     redact = Secrets(secrets).redact
     return tuple(
-        error
-        if error.kind is ErrorKind.OWN_WORDS
-        else error._replace(problem=redact(error.problem), correction=redact(error.correction))
+        error._replace(problem=redact(error.problem), correction=redact(error.correction))
         for error in errors
     )
 
@@ -77,7 +75,10 @@ def for_display(error: InvalidInput, argument: str, place: str) -> InvalidInput:
     address, _, options = error.member.partition("#")
     correction = error.correction
     if error.corrected and address and address in shown:
-        correction = suggestion(error.corrected) + (" with the same options" if options else "")
+        if not error.corrected.startswith("#"):
+            correction = suggestion(error.corrected) + (" with the same options" if options else "")
+        elif error.member == address + error.part:
+            correction = suggestion(address + error.corrected)
     member = error.member if error.member and error.member in argument else argument
     start = argument.find(member)
     if error.part and error.part in member:
@@ -85,5 +86,5 @@ def for_display(error: InvalidInput, argument: str, place: str) -> InvalidInput:
     given = Masked("") if shown == "***" else shown
     position = start + 1 if start else None
     return InvalidInput(
-        error.problem, correction + error.remark, place, given, position, error.kind
+        error.problem, correction + error.remark, place, given, position, error.kind, error.option
     )

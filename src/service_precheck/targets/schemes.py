@@ -12,8 +12,9 @@ from types import ModuleType
 from typing import TYPE_CHECKING
 
 from service_precheck.catalogue.services import SERVICES
+from service_precheck.connections import dialects
+from service_precheck.connections.kinds import canonical, is_dialect
 
-from . import dialects
 from .target import Form, Scheme
 
 if TYPE_CHECKING:
@@ -27,26 +28,8 @@ def _probe_modules() -> Iterator[tuple[str, str]]:
                 yield scheme, service.probe
 
 
-def _aliases() -> Iterator[tuple[str, str]]:
-    for service in SERVICES:
-        for scheme, aliases in service.schemes.items():
-            for alias in aliases:
-                yield alias, scheme
-
-
-def _reader_modules() -> Iterator[tuple[str, str]]:
-    for service in SERVICES:
-        if service.url_reader:
-            for scheme in service.url_reader.schemes:
-                yield scheme, service.url_reader.module
-
-
 # The module under `protocols` for each scheme.
 BUILT_IN = dict(_probe_modules())
-# The scheme for each alias.
-ALIASES = dict(_aliases()) | dialects.ALIASES
-# The module under `protocols` for each scheme in the URLs of drivers.
-DRIVERS = dict(_reader_modules())
 ENTRY_POINTS = "service_precheck.schemes"
 
 
@@ -54,13 +37,8 @@ class Unusable(Exception):
     """Raised with the reason if the installed package that adds a scheme does not load."""
 
 
-def canonical(name: str) -> str:
-    """Return the scheme's own name for an alias, and any other name unchanged."""
-    return ALIASES.get(name, name)
-
-
-def protocol(module: str) -> ModuleType:
-    """Load a module under `protocols`, such as `redis.urls`, because a target needs it."""
+def _protocol(module: str) -> ModuleType:
+    """Load a module under `protocols`, such as `redis.probe`, because a target needs its scheme."""
     return import_module(f"service_precheck.protocols.{module}")
 
 
@@ -69,18 +47,8 @@ def load(name: str) -> Scheme | None:
     scheme = built_in(name) or _from_entry_points(name)
     if scheme is None and is_dialect(name):
         name = canonical(name)
-        scheme = protocol("sql.probe").SCHEME._replace(name=name, example=dialects.example(name))
+        scheme = _protocol("sql.probe").SCHEME._replace(name=name, example=dialects.example(name))
     return scheme
-
-
-def is_dialect(name: str) -> bool:
-    """Return True for a well-known or installed dialect of SQLAlchemy without a probe of ours."""
-    if canonical(name) in BUILT_IN or canonical(name.partition("+")[0]) in DRIVERS:
-        return False
-    if canonical(name) in dialects.KNOWN:
-        return True
-    installed = _entry_points("sqlalchemy.dialects")
-    return any(entry.name.replace(".", "+") == name for entry in installed)
 
 
 def built_in(name: str) -> Scheme | None:
@@ -88,7 +56,7 @@ def built_in(name: str) -> Scheme | None:
     name = canonical(name)
     if name not in BUILT_IN:
         return None
-    schemes: tuple[Scheme, ...] = protocol(BUILT_IN[name]).SCHEMES
+    schemes: tuple[Scheme, ...] = _protocol(BUILT_IN[name]).SCHEMES
     return next(scheme for scheme in schemes if scheme.name == name)
 
 
@@ -98,15 +66,17 @@ def names() -> tuple[str, ...]:
 
 
 def package_of(name: str) -> str:
-    """Return the name of the installed package that adds the scheme with this name."""
-    entry = next(entry for entry in _entry_points() if entry.name == name)
+    """Return the name of the installed package that adds a scheme, or "" if it is our own."""
+    entry = next((entry for entry in _entry_points() if entry.name == name), None)
+    if entry is None or name in BUILT_IN:
+        return ""
     return entry.dist.name if entry.dist is not None else entry.module
 
 
-def _entry_points(group: str = ENTRY_POINTS) -> tuple[EntryPoint, ...]:
+def _entry_points() -> tuple[EntryPoint, ...]:
     from importlib.metadata import entry_points  # noqa: PLC0415 only for other packages
 
-    return tuple(entry_points(group=group))
+    return tuple(entry_points(group=ENTRY_POINTS))
 
 
 def _from_entry_points(name: str) -> Scheme | None:

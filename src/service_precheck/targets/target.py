@@ -29,6 +29,7 @@ from urllib.parse import quote
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.immutable import Immutable
+from service_precheck.core.secret_names import password_start
 from service_precheck.core.secrets import NO_PASSWORD, Password
 from service_precheck.core.text import escaped, percent_decoded
 from service_precheck.core.verdict import Verdict
@@ -39,6 +40,7 @@ from service_precheck.system.extras import Requirement
 from .values import DURATION, FLAG, LINE, LINK, NUMBER, TEXT, VARIABLE, ValueKind, choice
 
 if TYPE_CHECKING:
+    from service_precheck.connections.connection import Connection
     from service_precheck.net.stream import Stream
 
 # Kubernetes allows these names for environment variables.
@@ -260,6 +262,8 @@ class Scheme(NamedTuple):
         waiting.
     check: yields an `InvalidInput` for each error in a target. The parser has already checked the
         value of each option. The shared options for TLS and credentials bring their own checks.
+    follow: returns the target with the options that a driver's URL implies, beyond its address, its
+        credentials and TLS. Only built-in schemes have readers for such URLs.
     notes: returns sentences about a valid target for the start of the log.
     requires: returns the packages that the probe needs for a target, beyond a plain install.
     proves: what "ready" means.
@@ -313,6 +317,7 @@ class Scheme(NamedTuple):
     min_interval: float = 0.0
     attempt_timeout: float = 5.0
     check: Callable[[Target], Iterable[InvalidInput]] | None = None
+    follow: Callable[[Target, Connection], Target] | None = None
     notes: Callable[[Target], tuple[str, ...]] | None = None
     requires: Callable[[Target], tuple[Requirement, ...]] = lambda _: ()
     watch: Callable[[Target, Attempt], Iterator[Verdict]] | None = None
@@ -495,6 +500,11 @@ class Target(Immutable):
         others = tuple(pair for pair in self.given if pair[0] != option.name)
         return self.replace(given=others + option.given(value))
 
+    def with_default(self, option: _Settable[V], value: V) -> Self:
+        """Like `with_option`, unless the target has the option, or the value is empty or False."""
+        has_option = any(name == option.name for name, _ in self.given)
+        return self.with_option(option, value) if value and not has_option else self
+
     def without(self, *options: AnyOption) -> Self:
         """Return a copy that lacks these options."""
         names = {option.name for option in options}
@@ -664,38 +674,6 @@ def enclosed(text: str) -> Iterator[str]:
                 yield value
 
 
-def cut_password(authority: str, query: str) -> InvalidInput | None:
-    """Return the error if a bare `?` in a password has ended a URL's userinfo, or None."""
-    # The name of a real parameter contains no @.
-    is_cut = ":" in authority and "@" in query.partition("=")[0]
-    return (
-        InvalidInput("the password contains a ? that is not encoded", "write %3F")
-        if is_cut
-        else None
-    )
-
-
-def second_query(query: str) -> InvalidInput | None:
-    """Return the error if a URL's query contains `?NAME=`, or None."""
-    for pair in query.split("&"):
-        before, _, after = pair.partition("?")
-        # A password may contain any text, and some drivers do not decode it.
-        if "=" in after and not password_start(before):
-            return InvalidInput(
-                "the URL contains a second ?", "write & between parameters, or %3F in a value"
-            )
-    return None
-
-
-def password_start(text: str) -> int:
-    """Return the position after the first `password=`, `passwd=` or `pwd=`, or 0 if there is none.
-
-    As in libpq and ADO.NET, there may be white space before the `=`.
-    """
-    found = re.search(r"(?:password|passwd|pwd)\s*=", text, re.IGNORECASE)
-    return found.end() if found else 0
-
-
 def masked_query(query: str, harmless: Collection[str] = ()) -> str:
     """Return a URL's query with its values masked.
 
@@ -723,34 +701,6 @@ def masked_query(query: str, harmless: Collection[str] = ()) -> str:
 # The characters that the path of a file must encode, besides those that `quoted` always encodes.
 IN_PATH = b" *?[{"
 _PLAIN = frozenset(range(0x20, 0x7F)) - frozenset(b"#%@")
-
-
-def unknown_notes(names: Collection[str], url: str) -> tuple[str, ...]:
-    """Return a note if a URL has unknown parameters."""
-    if not names:
-        return ()
-    pronoun = "them" if len(set(names)) > 1 else "it"
-    return (f"the gate does not know {listed_parameters(names, url)}, and ignores {pronoun}",)
-
-
-def listed_parameters(names: Collection[str], url: str) -> str:
-    """Return a text like "?a=, another parameter". It names none that follows a password."""
-    # If a password contains an &, its end looks like another parameter.
-    start = password_start(url)
-    after = percent_decoded(url[start:]).lower() if start else ""
-    shown = [
-        f"?{name}="
-        for name in dict.fromkeys(names)
-        if name.replace("-", "_").isidentifier() and name.lower() not in after
-    ]
-    hidden = len(set(names)) - len(shown)
-    if not shown and hidden:
-        return "a parameter" if hidden == 1 else f"{hidden} parameters"
-    if hidden == 1:
-        shown.append("another parameter")
-    elif hidden > 1:
-        shown.append(f"{hidden} other parameters")
-    return ", ".join(shown)
 
 
 def quoted(text: str, also: bytes = b"") -> str:

@@ -12,15 +12,21 @@ T = TypeVar("T")
 class ValueKind(Generic[T]):
     """A kind of value. `shape` shows in the help what to write.
 
-    `read` converts text to a value or raises UsageError, and `write` does the opposite.
+    `read` converts text to a value or raises UsageError, and `write` does the opposite. If `read`
+    knows escapes, `escape` protects the value of a variable from it.
     """
 
     def __init__(
-        self, shape: str, read: Callable[[str], T], write: Callable[[object], str] = str
+        self,
+        shape: str,
+        read: Callable[[str], T],
+        write: Callable[[object], str] = str,
+        escape: Callable[[str], str] = str,
     ) -> None:
         self.shape = shape
         self.read = read
         self.write = write
+        self.escape = escape
 
 
 _DURATION_ADVICE = "use a value like 500ms, 30s, 5m or 1h30m"

@@ -11,7 +11,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns import message
 from service_precheck.net.dns.message import Answer
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.net.dns.simulated import Cache, Clock, Zone, found, make_resolver, negative_answer, wait
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from tests.probe_steps.real.databases import ShopDatabase
 from tests.probe_steps.real.projects import (
     AlembicProject,

@@ -10,7 +10,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.amqp import errors, messages
 from service_precheck.protocols.amqp.client import ServerError
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
 from tests.helpers.sockets import Behaviour, Connection, Server, answer, close, hang, say

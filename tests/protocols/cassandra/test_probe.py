@@ -15,7 +15,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.fields import blob, text
 from service_precheck.protocols.cassandra import frames
 from service_precheck.protocols.cassandra.probe import MAX_PARTS
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
 from tests.helpers.sockets import Connection, Server

@@ -3,7 +3,7 @@
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from tests.helpers.attempts import Ask
 from tests.helpers.http_servers import ScriptedHTTP, respond
 

@@ -16,7 +16,7 @@ from service_precheck.protocols.elasticsearch import errors
 from service_precheck.protocols.elasticsearch.client import ServerError, quoted
 from service_precheck.protocols.elasticsearch.health import check_health, check_state, check_writes
 from service_precheck.protocols.elasticsearch.options import INDEX
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports

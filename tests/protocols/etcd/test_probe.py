@@ -12,7 +12,7 @@ import pytest
 from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
 from service_precheck.protocols.etcd.probe import KEY
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports

@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.net import protobuf
 from service_precheck.net.protobuf import Message
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
 from tests.helpers.sockets import Server

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from tests.helpers.attempts import Ask
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, redirect, respond

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from tests.helpers.attempts import Ask
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, redirect, respond

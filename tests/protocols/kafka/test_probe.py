@@ -19,7 +19,7 @@ from service_precheck.protocols.kafka.client import MAX_REPLY_BYTES, Client
 from service_precheck.protocols.kafka.login import Connector
 from service_precheck.protocols.kafka.messages import Api
 from service_precheck.protocols.kafka.probe import MAX_FAILED_BROKERS
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
 from tests.helpers.fixtures import Enter

@@ -17,7 +17,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net import fields
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask, verdict_on
 from tests.helpers.fixtures import Enter

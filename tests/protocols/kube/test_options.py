@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.protocols.kube import fields
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports

@@ -14,7 +14,7 @@ import pytest
 from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import locate
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
 from tests.helpers.sockets import Server, say

@@ -15,7 +15,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.net import stream
 from service_precheck.net.attempt import Attempt, Cancelled, Shared
 from service_precheck.system import clock
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate, own_threads

@@ -7,7 +7,7 @@ from subprocess import check_output
 
 import pytest
 
-from service_precheck.integrations.django.services import cache_urls
+from service_precheck.integrations.django.services import cache_connections
 from tests.helpers.attempts import Ask
 from tests.helpers.facts import check_version
 from tests.helpers.process import need
@@ -23,8 +23,9 @@ def test_ready_only_while_the_server_answers(ask: Ask) -> None:
     check_version("memcached", version.strip())
     backend = "django.core.cache.backends.memcached.PyMemcacheCache"
     with memcached() as (server, port):
-        (target,) = cache_urls({"BACKEND": backend, "LOCATION": f"127.0.0.1:{port}"})
-        assert target == f"memcached://127.0.0.1:{port}"
+        (cache,) = cache_connections({"BACKEND": backend, "LOCATION": f"127.0.0.1:{port}"})
+        assert (cache.scheme, cache.hosts) == ("memcached", (("127.0.0.1", port),))
+        target = f"memcached://127.0.0.1:{port}"
         assert ask(target).ready
         server.pause()
         assert ask(target, timeout=0.3).cause == "no-reply"

@@ -21,7 +21,7 @@ from service_precheck.protocols.mongodb.client import ServerError
 from service_precheck.protocols.mongodb.errors import explain
 from service_precheck.protocols.mongodb.member import MAX_MEMBERS, Member
 from service_precheck.protocols.mongodb.options import Spec
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports

@@ -11,7 +11,7 @@ from pymongo.uri_parser import parse_uri
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.report.explanation import explained
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from tests.helpers.attempts import probe
 from tests.helpers.names import ScriptedDNS
 from tests.net.dns.simulated import Set

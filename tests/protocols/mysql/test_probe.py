@@ -28,7 +28,7 @@ from service_precheck.protocols.mysql import state as mysql_state
 from service_precheck.protocols.mysql.client import Fields, Greeting, ServerError
 from service_precheck.protocols.mysql.errors import explain, refuses_login
 from service_precheck.protocols.mysql.login import Login
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate
 from tests.helpers.sockets import Connection, Server, close, say
@@ -696,7 +696,7 @@ def test_settings_that_mysql_does_not_have(text: str) -> None:
 def test_a_repeated_tls_mode() -> None:
     """A URI must not contain two TLS modes, because the drivers do not agree on which one
     counts."""
-    with pytest.raises(UsageError, match="ssl-mode= twice"):
+    with pytest.raises(UsageError, match="appears twice"):
         parse("mysql://db/?ssl-mode=REQUIRED&ssl-mode=DISABLED")
 
 

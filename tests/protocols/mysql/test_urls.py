@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import pytest
 
+from service_precheck.connections.services.mysql import HARMLESS
 from service_precheck.core.errors import UsageError
-from service_precheck.protocols.mysql.urls import HARMLESS
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing.grammar import parse
 
 ONE = "mysql://app:pw@db/shop"
 

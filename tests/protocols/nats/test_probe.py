@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from tests.helpers.attempts import Ask
 from tests.helpers.sockets import Connection, Server, flood, say
 

@@ -24,7 +24,7 @@ from service_precheck.protocols.postgresql import state as postgresql_state
 from service_precheck.protocols.postgresql.client import MAX_ROW_BYTES, Client, ServerError
 from service_precheck.protocols.postgresql.options import Spec
 from service_precheck.system import clock
-from service_precheck.targets.parsing.grammar import parse
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports

@@ -13,10 +13,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from psycopg.conninfo import conninfo_to_dict
 
+from service_precheck.connections.services.postgresql import HARMLESS
 from service_precheck.core.errors import UsageError
-from service_precheck.protocols.postgresql.urls import HARMLESS
+from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing.grammar import parse, parse_all
 
 ONE = "postgresql://app@db/shop"
 

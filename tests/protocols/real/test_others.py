@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from tests.helpers.attempts import Ask
 from tests.helpers.daemon import Daemon
 from tests.helpers.exim import exim

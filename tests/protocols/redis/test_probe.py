@@ -19,7 +19,7 @@ from service_precheck.net.stream import Stream
 from service_precheck.protocols.redis import client, errors, state
 from service_precheck.protocols.redis.client import Client, Info, ServerError
 from service_precheck.system import clock
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
 from tests.helpers.sockets import Connection, Server

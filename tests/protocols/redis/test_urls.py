@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from service_precheck.connections.services.redis import HARMLESS
 from service_precheck.core.errors import UsageError
-from service_precheck.protocols.redis.urls import HARMLESS
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing.grammar import parse
 
 
 @pytest.mark.parametrize(
@@ -32,6 +32,7 @@ from service_precheck.targets.parsing.grammar import parse
         ("redis://cache?password=a+b%2B", "redis://:a%20b%2B@cache"),
         ("redis://cache/99?db=", "redis://cache/99"),
         ("redis://cache?db=&db=99&db=0", "redis://cache/99"),
+        ("redis://a?sentinel_password=p#sentinel=b", "redis://a#sentinel-password=p#sentinel=b"),
         ("valkey://cache", "redis://cache"),
     ],
 )

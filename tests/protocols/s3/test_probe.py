@@ -13,7 +13,7 @@ from service_precheck.net.attempt import Shared
 from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from tests.helpers.attempts import Ask, probe
 from tests.helpers.errors import reports
 from tests.helpers.http_servers import ScriptedHTTP, respond

@@ -9,8 +9,8 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
+from service_precheck.targets import grammar
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.parsing import grammar
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
 from tests.helpers.sockets import Server

@@ -10,7 +10,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Shared
 from service_precheck.protocols.zookeeper.client import ServerError
 from service_precheck.protocols.zookeeper.probe import znode
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask, probe
 from tests.helpers.errors import reports

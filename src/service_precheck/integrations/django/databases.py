@@ -11,16 +11,20 @@ from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote, unquote, urlencode, urlsplit
+from urllib.parse import unquote, urlsplit
 
 from django.db import Error, connections
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.migrations.loader import MigrationLoader
 
+from service_precheck.connections.connection import Connection
+from service_precheck.connections.demands import may_demand
+from service_precheck.connections.formats.parts import Parts
+from service_precheck.connections.kinds import Format, Kind
+from service_precheck.connections.reader import interpret
+from service_precheck.connections.services import libpq
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.targets.drivers import libpq
-from service_precheck.targets.drivers.demands import may_demand
 
 MAX_NAMED_MIGRATIONS = 5
 # The drivers' parameters that decide whether a connection works. We understand these.
@@ -38,8 +42,8 @@ POSTGRESQL_OPAQUE = (
 MYSQL_OPAQUE = ("read_default_file", "read_default_group", "auth_plugin", "passwd", "db")
 
 
-def database_url(alias: str) -> str | None:
-    """Return the target for a database, or None if only its driver knows how to connect."""
+def database_connection(alias: str) -> Connection | None:
+    """Return a database's settings, or None if only its driver knows how to connect."""
     connection = connections.create_connection(alias)
     if not connection.get_connection_params.__module__.startswith("django."):
         # Such an engine may fetch a new password for each connection.
@@ -51,11 +55,11 @@ def database_url(alias: str) -> str | None:
     basic = {parameter: config[key] for parameter, key in keys if config[key]}
     options = {key: value for key, value in config["OPTIONS"].items() if value}
     if connection.vendor == "postgresql":
-        return _postgresql_url(options | basic)
-    return _mysql_url(basic | options) if connection.vendor == "mysql" else None
+        return _postgresql(options | basic)
+    return _mysql(basic | options) if connection.vendor == "mysql" else None
 
 
-def _postgresql_url(parameters: Mapping[str, Any]) -> str | None:
+def _postgresql(parameters: Mapping[str, Any]) -> Connection | None:
     # See "Environment Variables" in libpq's documentation.
     given = {
         key: str(value)
@@ -64,7 +68,7 @@ def _postgresql_url(parameters: Mapping[str, Any]) -> str | None:
     }
     if not given.keys() >= {"host", "user", "dbname"} or given.keys() & POSTGRESQL_OPAQUE:
         return None
-    if libpq.demands({}, given).unsupported:
+    if libpq.unsupported({}, given):
         return None
     if "password" not in given and os.path.exists(os.path.expanduser("~/.pgpass")):
         return None
@@ -73,13 +77,13 @@ def _postgresql_url(parameters: Mapping[str, Any]) -> str | None:
     # With only one of the two, libpq's rules for certificates differ from ours.
     if given.get("sslmode", "").startswith("verify") != ("sslrootcert" in given):
         return None
-    return f"postgresql://?{urlencode(given, quote_via=quote)}"
+    return _interpreted("postgresql", given)
 
 
-def _mysql_url(parameters: Mapping[str, Any]) -> str | None:
+def _mysql(parameters: Mapping[str, Any]) -> Connection | None:
     given = {key: str(parameters[key]) for key in MYSQL if key in parameters}
     if "database" in parameters:
-        given["dbname"] = parameters["database"]
+        given["dbname"] = str(parameters["database"])
     if given.get("host", "").startswith("/"):
         given.setdefault("unix_socket", given.pop("host"))
     # For mysqlclient, `localhost` means the socket that it was compiled with.
@@ -91,7 +95,12 @@ def _mysql_url(parameters: Mapping[str, Any]) -> str | None:
     )
     if is_opaque or not has_address or "user" not in given:
         return None
-    return f"mysql://?{urlencode(given, quote_via=quote)}"
+    return _interpreted("mysql", given)
+
+
+def _interpreted(scheme: str, parameters: Mapping[str, str]) -> Connection:
+    """Django passes the same parameters to its drivers that their URLs have."""
+    return interpret(Parts(Kind(Format.URL, scheme), parameters=(*parameters.items(),)), os.environ)
 
 
 def _sqlite_file(connection: BaseDatabaseWrapper) -> Path | None:

@@ -7,22 +7,26 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, NamedTuple
-from urllib.parse import quote
 
 from django.conf import settings
 from django.db import connections
 
+from service_precheck.connections.connection import Connection
+from service_precheck.connections.hosts import LOCALHOST
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.monitor.calls import CallLimits
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.settings import REQUESTS_KEY
-from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, as_member
-from service_precheck.targets.masking import mask
-from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
+from service_precheck.targets.building.single import group_of
+from service_precheck.targets.building.tree import Builder
+from service_precheck.targets.building.variables import Variables
+from service_precheck.targets.grammar import TARGETS_VARIABLE, check_files, lines, parse_all
+from service_precheck.targets.groups import Group, GroupKind, Node
+from service_precheck.targets.masking import for_display, mask
 from service_precheck.targets.target import COMMON, NAME, Given
 
-from .databases import check_connection, database_url
-from .services import Unsupported, UnsupportedDemand, broker_urls, cache_urls
+from .databases import check_connection, database_connection
+from .services import Unsupported, UnsupportedDemand, broker_connections, cache_connections
 
 ADVICE = 'add a target with #name={} to PRECHECK["targets"], or the name to PRECHECK["skip"]'
 
@@ -146,9 +150,7 @@ def _add(project: Project, backend: Backend) -> None:
         project.notes.append(f"{place} is not checked, because {error}; {advice}")
     except UsageError as error:
         place += f' with PRECHECK["options"]["{name}"]' if options else ""
-        # The user has never seen the text of this target.
-        errors = (found._replace(place=place, given="", position=None) for found in error.errors)
-        raise UsageError(*errors) from None
+        raise UsageError(*(for_display(found, "", place) for found in error.errors)) from None
     except Exception as error:
         # This runs the code of other packages. Their messages may contain a password.
         problem = f"reading the setting raised {type(error).__name__}"
@@ -161,43 +163,41 @@ def _add(project: Project, backend: Backend) -> None:
 
 
 def _database(alias: str, options: Mapping[str, object]) -> Node | None:
-    if url := database_url(alias):
-        return _group(GroupKind.ALL, [url], options)
+    if connection := database_connection(alias):
+        return _group(GroupKind.ALL, [connection], options)
     require_known(options, [option.name for option in COMMON], "")
     # These options are the same for each host.
-    given = _parse(f"localhost{_spelled(options)}").given
+    given = _build(Connection("", (LOCALHOST,)), options).given
     return as_target(partial(check_connection, alias), name_of("db", alias), given)
 
 
 def _cache(alias: str, options: Mapping[str, object]) -> Node | None:
-    return _group(GroupKind.ALL, cache_urls(settings.CACHES[alias]), options)
+    return _group(GroupKind.ALL, cache_connections(settings.CACHES[alias]), options)
 
 
 def _broker(options: Mapping[str, object]) -> Node | None:
-    return _group(GroupKind.ANY, broker_urls(), options)
+    return _group(GroupKind.ANY, broker_connections(), options)
 
 
-def _group(kind: GroupKind, urls: list[str], options: Mapping[str, object]) -> Node | None:
+def _group(
+    kind: GroupKind, servers: list[Connection], options: Mapping[str, object]
+) -> Node | None:
     """Return the target for a backend's servers, or None if there are none."""
-    urls = list(dict.fromkeys(urls))
-    if len(urls) < 2:
-        return _parse(urls[0] + _spelled(options)) if urls else None
-    inner = dict(options)
-    outer = {row.name: inner.pop(row.name) for row in GROUP_OPTIONS if row.name in inner}
-    members = ", ".join(as_member(url + _spelled(inner)) for url in urls)
-    return _parse(f"{kind}({members}){_spelled(outer)}")
+    nodes = [_build(connection, options) for connection in dict.fromkeys(servers)]
+    if len(nodes) < 2:
+        return nodes[0] if nodes else None
+    return group_of(kind, nodes)
 
 
-def _spelled(options: Mapping[str, object]) -> str:
-    return "".join(
-        f"#{key}" if value is True else f"#{key}={quote(str(value))}"
+def _build(connection: Connection, options: Mapping[str, object]) -> Node:
+    texts = {
+        key: None if value is True else str(value)
         for key, value in options.items()
         if value is not False and value is not None
-    )
-
-
-def _parse(text: str) -> Node:
-    return parse_all([(text, "")], os.environ).members[0]
+    }
+    node = Builder(Variables(os.environ), probed=True).from_connection(connection, texts)
+    check_files(node)
+    return node
 
 
 def as_target(check: Callable[[], object], name: str, given: Given = ()) -> Node:

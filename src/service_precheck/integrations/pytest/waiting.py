@@ -22,8 +22,8 @@ from service_precheck.engine.state import Outcome, Settings, blocking
 from service_precheck.library import DependencyError, log_notes, wait_for
 from service_precheck.report import words
 from service_precheck.system.files import lock
+from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
-from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.values import DURATION
 
 

@@ -1,17 +1,20 @@
 """The options for migrations, and what they require together with the application's files."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from typing import TYPE_CHECKING, NamedTuple
 
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.targets.options.schema import MIGRATION, MIGRATION_DIR
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import ValueKind, choice
 
-from .alembic import Revision, Revisions
-from .folders import read_folder
 from .tools import BY_NAME, MigrationTool
+
+if TYPE_CHECKING:
+    from .alembic import Revision, Revisions
 
 _CHOOSE = InvalidInput(
     "Alembic keeps no history, so a revision that the files do not know may be later, or from "
@@ -21,8 +24,7 @@ _CHOOSE = InvalidInput(
 )
 
 
-@dataclass(frozen=True)
-class NeededMigrations:
+class NeededMigrations(NamedTuple):
     """The migrations that must have succeeded.
 
     tool: None if only the database can show it.
@@ -46,8 +48,16 @@ def waits_for_migrations(target: Target) -> bool:
     return bool(target[MIGRATION] or target[MIGRATION_DIR])
 
 
+def with_migration_table(target: Target, table: str) -> Target:
+    """Return a target with the table that its URL names, if it waits for migrations."""
+    return target.with_default(MIGRATION_TABLE, table) if waits_for_migrations(target) else target
+
+
 def read_needs(target: Target) -> NeededMigrations:
     """Return what a target and its folders require. Raises UsageError."""
+    from .alembic import Revisions  # noqa: PLC0415 loads ast
+    from .folders import read_folder  # noqa: PLC0415 loads pathlib
+
     tool = BY_NAME.get(target[MIGRATION_TOOL])
     ids = list(target[MIGRATION])
     revisions: list[Revision] = []

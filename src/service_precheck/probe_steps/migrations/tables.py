@@ -8,13 +8,11 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.sql import Row, is_true
+from service_precheck.net.sql import MAX_ALL_ROWS, Row, is_true
 
 from .needs import NeededMigrations
 from .tools import TOOLS, MigrationTool
 
-# The largest public applications have about ten thousand migrations.
-MAX_ROWS = 100_000
 WHO_MIGRATES = (
     "a Job or another process must run the migrations, without waiting for this application"
 )
@@ -71,13 +69,13 @@ def read_table(session: SqlSession, needs: NeededMigrations) -> tuple[MigrationT
     if lock and tool.lock_row:
         query += " UNION ALL " + tool.lock_row.format(lock=session.quoted(lock.schema, lock.name))
     try:
-        rows = session.select(f"{query} ORDER BY 1 LIMIT {MAX_ROWS}", table.name)
+        rows = session.select(f"{query} ORDER BY 1 LIMIT {MAX_ALL_ROWS}", table.name)
     except NotReady as error:
         if error.verdict.cause is Cause.FORBIDDEN:
             raise session.denied(table.schema, table.name) from error
         raise
-    if len(rows) >= MAX_ROWS:
-        seen = f"{session.peer} has {MAX_ROWS} rows or more in {table}, which is too many"
+    if len(rows) >= MAX_ALL_ROWS:
+        seen = f"{session.peer} has {MAX_ALL_ROWS} rows or more in {table}, which is too many"
         raise blocked(Cause.UNSUPPORTED, seen, _USE_A_COLUMN)
     _check_width(session, rows, len(tool.values))
     return tool, rows

@@ -1,7 +1,7 @@
 """The migration tools: their tables, their ids and their files. The tests run the real tools."""
 
 import re
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from service_precheck.core.errors import InvalidInput
 
@@ -9,8 +9,7 @@ from . import histories
 from .histories import NUMBER, VERSION, History
 
 
-@dataclass(frozen=True, kw_only=True)
-class MigrationTool:
+class MigrationTool(NamedTuple):
     """One tool. In lower case, its `name` is a value of `#migration-tool=`.
 
     table: the default name of its table.
@@ -32,9 +31,9 @@ class MigrationTool:
     table: str
     follows_search_path: bool
     values: tuple[str, ...]
+    history: type[History] | None
     foreign_columns: tuple[str, ...] = ()
     lock_row: str = ""
-    history: type[History] | None
     ids: str = ".+"
     example_id: str = ""
     files: str = ""

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import InvalidInput
 from service_precheck.targets.options import security
 from service_precheck.targets.options.proxies import PROXY
@@ -50,6 +51,11 @@ OPTIONS = (
 def is_pattern(name: str) -> bool:
     """Return whether a value of #index= is a pattern, and not the name of an index or an alias."""
     return "*" in name or name == "_all"
+
+
+def follow(target: Target, connection: Connection) -> Target:
+    """Return the target with the options that a driver's URL implies."""
+    return target.with_default(PREFIX, connection.prefix)
 
 
 def check(target: Target) -> Iterator[InvalidInput]:

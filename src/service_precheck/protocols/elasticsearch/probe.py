@@ -30,7 +30,7 @@ from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from . import health
 from .client import MAX_STATE_BYTES, Client, ServerError, quoted
 from .errors import explain, lacks_privilege
-from .options import INDEX, NODES, OPTIONS, PREFIX, STATUS, WRITABLE, check, is_pattern
+from .options import INDEX, NODES, OPTIONS, PREFIX, STATUS, WRITABLE, check, follow, is_pattern
 
 _FIELDS = "blocks.global,metadata.indices.*.state,metadata.indices.*.settings.index.blocks"
 # These options need the privilege to monitor the cluster, which few applications have.
@@ -116,5 +116,6 @@ SCHEMES = (
         options=OPTIONS,
         port=default_port("elasticsearch"),
         check=check,
+        follow=follow,
     ),
 )

@@ -5,7 +5,7 @@ any setting, which a user with a read-only profile could not change.
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from urllib.parse import quote
 
 from service_precheck.catalogue.lookup import default_port
@@ -19,8 +19,6 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.probe_steps import connections
 from service_precheck.probe_steps.fetch import fetch
-from service_precheck.targets.drivers import driver_urls
-from service_precheck.targets.drivers.demands import Demands, Tls, reject_contradictions, take
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.schema import TABLE
@@ -28,7 +26,6 @@ from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 
 _PORT_HINT = "use the HTTP port (8123, or 8443 with #tls), not the native port (9000 or 9440)"
-_CA_FILES = ("ca_cert", "ca_certs", "sslrootcert")
 # From src/Common/ErrorCodes.cpp. Current versions report most failed logins as 516.
 _CAUSES = {
     60: Cause.MISSING_OBJECT,
@@ -91,47 +88,6 @@ def _explain(response: http1.Response, body: bytes, *, logged_in: bool) -> NotRe
     if (known := http1.cause_of(response.status, logged_in=logged_in)) or response.status >= 500:
         return response.blocked(known or Cause.NOT_READY, seen)
     return NotReady(Verdict(Cause.PROTOCOL, f"{seen} instead of a result", _PORT_HINT, urgent=True))
-
-
-def read(
-    _scheme: str, driver: str, url: str, _environment: Mapping[str, str]
-) -> driver_urls.DriverAddress:
-    """Return what a driver's URL requires. `url` may start with `https:`. Raises UsageError."""
-    protocol, _, rest = url.partition("//")
-    address = driver_urls.split(rest)
-    reject_contradictions(driver_urls.pairs(rest))
-    given = {name.lower(): value for name, value in driver_urls.pairs(rest)}
-    address.user = given.pop("user", given.pop("username", address.user))
-    address.password = given.pop("password", address.password)
-    address.path = given.pop("database", address.path)
-    protocols = (driver, protocol, given.pop("protocol", ""), given.pop("interface", ""))
-    flags = {given.pop(name, "false").lower() for name in ("secure", "ssl")}
-    address.demands = Demands()
-    if (
-        any(re.search(r"(?i)https|tcps|grpcs|r2dbcs|secure|ssl|tls", name) for name in protocols)
-        or flags - {"false", "0", "no", "off"}
-        or any(map(given.get, _CA_FILES))
-        # clickhouse-connect, too, chooses TLS by the port.
-        or any(host.endswith((":443", ":8443", ":9440")) for host in address.hosts)
-    ):
-        address.demands = _read_tls(given)
-        address.hosts = [driver_urls.with_port(host, "8443") for host in address.hosts]
-    address.unknown = given
-    return address
-
-
-def _read_tls(given: dict[str, str]) -> Demands:
-    """Remove the parameters for TLS, and return their demands. Only `#insecure` skips the check."""
-    if given.get("sslmode", "").lower() == "strict":
-        del given["sslmode"]
-    return Demands(
-        Tls.VERIFIED,
-        # The names in clickhouse-connect, in clickhouse-driver, and in the driver for Java or Go.
-        ca=take(given, *_CA_FILES),
-        server_name=take(given, "server_host_name", "server_hostname", "tls_server_name"),
-        cert=take(given, "client_cert", "certfile", "sslcert"),
-        key=take(given, "client_cert_key", "keyfile", "sslkey"),
-    )
 
 
 def check(target: Target) -> Iterable[InvalidInput]:

@@ -9,7 +9,6 @@ that the target names, even if a redirect leads to another one.
 """
 
 import shlex
-from dataclasses import replace
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
@@ -131,7 +130,7 @@ def _tls_settings(target: Target, trusted: bool) -> Settings:
         return plain
     settings = tls_settings(target, "http/1.1")
     # The server name and the client certificate are only for the target's own origin.
-    return settings if trusted else replace(plain, ca=settings.ca, insecure=settings.insecure)
+    return settings if trusted else plain._replace(ca=settings.ca, insecure=settings.insecure)
 
 
 def _request(

@@ -7,6 +7,8 @@ decide whether a driver can connect, such as `w`.
 
 from collections.abc import Iterable, Iterator
 
+from service_precheck.connections.connection import Connection
+from service_precheck.connections.services import mongodb
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
@@ -16,18 +18,8 @@ from service_precheck.targets.values import TEXT, ValueKind, choice
 
 from .member import MAX_MEMBERS, Role
 
-# The parameters that stay in the target. The module `urls` turns the others into options.
-QUERY = ("authSource", "directConnection", "readPreference", "replicaSet")
 # The gate can log in with these.
 MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN")
-ALL_MECHANISMS = (
-    *MECHANISMS,
-    "GSSAPI",
-    "MONGODB-AWS",
-    "MONGODB-CR",
-    "MONGODB-OIDC",
-    "MONGODB-X509",
-)
 REPLICA_SET = Option(
     "replica-set", TEXT, "the name that the replica set must have; ?replicaSet= does the same", ""
 )
@@ -35,7 +27,7 @@ OPTIONS = (
     *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     security.MECHANISM.replace(
-        kind=ValueKind("NAME", choice(*ALL_MECHANISMS).read),
+        kind=ValueKind("NAME", choice(*mongodb.MECHANISMS).read),
         meaning="the login mechanism, as in ?authMechanism=; the gate logs in only with SCRAM "
         "and PLAIN",
     ),
@@ -96,6 +88,12 @@ class Spec:
 def _parameters(target: Target) -> dict[str, str]:
     """Return the parameters of the target's query, with their names in lower case."""
     return {name.lower(): value for name, value in target.parameters}
+
+
+def follow(target: Target, connection: Connection) -> Target:
+    """Return the target with the options that a driver's URL implies."""
+    target = target.with_default(SRV, connection.is_srv)
+    return target.with_default(security.MECHANISM, connection.mechanism)
 
 
 def check(target: Target) -> Iterable[InvalidInput]:

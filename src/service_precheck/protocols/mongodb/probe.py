@@ -10,6 +10,7 @@ finds members as drivers do. It also connects to the members that the set's conf
 member counts only if the probe reached it by its name in that configuration.
 """
 
+from service_precheck.connections.services.mongodb import QUERY
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
@@ -25,7 +26,7 @@ from . import errors
 from .client import Client, ServerError
 from .login import log_in
 from .member import PORT, HostPort, Member, Role, serving
-from .options import OPTIONS, QUERY, Spec, check
+from .options import OPTIONS, Spec, check, follow
 from .seedlist import resolved
 
 # If the target already seems ready, wait at most this many seconds for each remaining host. Such a
@@ -192,6 +193,7 @@ SCHEMES = (
         port=PORT,
         databases=True,
         check=check,
+        follow=follow,
         common_name=True,
     ),
 )

@@ -2,12 +2,15 @@
 
 from collections.abc import Iterator
 
+from service_precheck.connections.connection import Connection
+from service_precheck.connections.demands import Tls
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
 from service_precheck.probe_steps.migrations.needs import (
     MIGRATION_OPTIONS,
     MIGRATION_TABLE,
     waits_for_migrations,
+    with_migration_table,
 )
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import MAX_LAG, ROLE
@@ -94,6 +97,18 @@ class Spec:
             and not target.has(security.STARTTLS)
         ):
             self.tls = "off"
+
+
+def follow(target: Target, connection: Connection) -> Target:
+    """Return the target with the options that a driver's URL implies."""
+    demands = connection.demands
+    target = target.with_default(
+        NO_KEY_RETRIEVAL, demands.tls < Tls.ENCRYPTED and not demands.key_retrieval
+    )
+    if connection.creates_database and not waits_for_migrations(target):
+        # The application creates the database, so the gate must not wait for it.
+        target = target.replace(path="/")
+    return with_migration_table(target, connection.migration_table)
 
 
 def check(target: Target) -> Iterator[InvalidInput]:

@@ -33,7 +33,6 @@ from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.probe_steps import aws
 from service_precheck.probe_steps.connections import connect, try_tls_files
-from service_precheck.probe_steps.migrations.check import check_migrations
 from service_precheck.probe_steps.migrations.needs import waits_for_migrations
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
@@ -50,7 +49,17 @@ from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from . import abandoned, errors, schema, state, tls
 from .client import Client, ServerError
 from .login import LOGINS, UNKNOWN_USER, Login, log_in_as_unknown_user
-from .options import GALERA, NEED_LOGIN, NO_KEY_RETRIEVAL, OPTIONS, QUERY, READ_SCHEMA, Spec, check
+from .options import (
+    GALERA,
+    NEED_LOGIN,
+    NO_KEY_RETRIEVAL,
+    OPTIONS,
+    QUERY,
+    READ_SCHEMA,
+    Spec,
+    check,
+    follow,
+)
 from .session import MySqlSession
 
 # For each server, the number of successive logins that ended without a result.
@@ -227,6 +236,9 @@ def _allows_test_query(server: Client) -> bool:
 def _check_schema(target: Target, session: MySqlSession, attempt: Attempt) -> Iterator[str]:
     """Run the checks of the schema and the user's query, and yield a description of each."""
     if waits_for_migrations(target):
+        # Most targets have no migrations, and these modules slow the start.
+        from service_precheck.probe_steps.migrations.check import check_migrations  # noqa: PLC0415
+
         yield check_migrations(target, session, attempt)
     for table in target[TABLE]:
         yield schema.check_table(session, table)
@@ -303,6 +315,7 @@ SCHEMES = (
         databases=True,
         token_as_user=False,
         check=check,
+        follow=follow,
         notes=note_unchecked_database,
         requires=aws.requirements,
         common_name=True,

@@ -6,8 +6,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.sql import Row
-from service_precheck.probe_steps.migrations.tables import MAX_ROWS
+from service_precheck.net.sql import MAX_ALL_ROWS, Row
 from service_precheck.system import clock
 
 from . import errors
@@ -59,8 +58,8 @@ class MySqlSession:
             "SELECT table_schema, table_name, column_name, TRUE, TRUE, "  # noqa: S608
             "privileges LIKE '%select%' "
             f"FROM information_schema.columns WHERE table_schema = {database} "
-            f"AND LOWER(table_name) IN ({names}) LIMIT {MAX_ROWS}",
-            MAX_ROWS,
+            f"AND LOWER(table_name) IN ({names}) LIMIT {MAX_ALL_ROWS}",
+            MAX_ALL_ROWS,
         )
 
     def quoted(self, schema: str, table: str) -> str:
@@ -74,7 +73,7 @@ class MySqlSession:
     def select(self, query: str, table: str) -> list[Row]:  # noqa: ARG002
         """See `SqlSession`."""
         try:
-            return self.server.all_rows(query, MAX_ROWS)
+            return self.server.all_rows(query, MAX_ALL_ROWS)
         except ServerError as error:
             raise errors.explain(error, of_table=True) from error
 

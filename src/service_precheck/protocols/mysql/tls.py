@@ -12,7 +12,6 @@ the certificate chain as if a server had sent it (RFC 5246 sections 7.4.1.3 and 
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from service_precheck.core.causes import Cause
@@ -45,9 +44,9 @@ def start_tls(target: Target, server: Client, *, checked: bool) -> None:
     with _ending_with_login(server):
         if not server.greeting.tls:
             raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS")
-        verifier = server.stream.tls_client(replace(wanted, alpn=(), common_name=True), target.host)
+        verifier = server.stream.tls_client(wanted._replace(alpn=(), common_name=True), target.host)
     server.send(login_header(capabilities(server.greeting.capabilities) | Capability.SSL))
-    session = server.stream.upgrade(replace(wanted, ca="", min_days=0, insecure=True), target.host)
+    session = server.stream.upgrade(wanted._replace(ca="", min_days=0, insecure=True), target.host)
     with _ending_with_login(server):
         require_tls_version(target, server.peer, session.version)
         if checked:

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator
 
+from service_precheck.connections.connection import Connection
+from service_precheck.connections.services import libpq
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
-from service_precheck.probe_steps.migrations.needs import MIGRATION_OPTIONS
-from service_precheck.targets.drivers import libpq
+from service_precheck.probe_steps.migrations.needs import MIGRATION_OPTIONS, with_migration_table
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import MAX_LAG, ROLE
 from service_precheck.targets.options.schema import (
@@ -110,6 +111,18 @@ class Spec:
             else target[security.STARTTLS]
         )
         self.allows_plaintext = self.tls != "require" and not target[CHANNEL_BINDING]
+
+
+def follow(target: Target, connection: Connection) -> Target:
+    """Return the target with the options that a driver's URL implies."""
+    target = (
+        target.with_default(CHANNEL_BINDING, connection.demands.channel_binding)
+        .with_default(REQUIRE_AUTH, connection.demands.login_methods)
+        .with_default(SESSION_OPTIONS, connection.session_options)
+        .with_default(SEARCH_PATH, connection.search_path)
+        .with_default(ROLE, connection.role)
+    )
+    return with_migration_table(target, connection.migration_table)
 
 
 def check(target: Target) -> Iterator[InvalidInput]:

@@ -28,7 +28,6 @@ from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 from service_precheck.probe_steps import aws, connections
-from service_precheck.probe_steps.migrations.check import check_migrations
 from service_precheck.probe_steps.migrations.needs import waits_for_migrations
 from service_precheck.system import clock
 from service_precheck.system.extras import CRYPTO, Requirement
@@ -39,7 +38,7 @@ from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from . import errors, login, schema, state
 from .client import Client, ServerError
 from .login import Authentication
-from .options import CHANNEL_BINDING, EXTENSION, NEED_LOGIN, OPTIONS, QUERY, Spec, check
+from .options import CHANNEL_BINDING, EXTENSION, NEED_LOGIN, OPTIONS, QUERY, Spec, check, follow
 from .session import PostgresSession
 
 NAME = "service-precheck"
@@ -175,6 +174,9 @@ def _check_schema(target: Target, session: PostgresSession, attempt: Attempt) ->
     for extension in target[EXTENSION]:
         yield schema.check_extension(session, extension)
     if waits_for_migrations(target):
+        # Most targets have no migrations, and these modules slow the start.
+        from service_precheck.probe_steps.migrations.check import check_migrations  # noqa: PLC0415
+
         yield check_migrations(target, session, attempt)
     for table in target[TABLE]:
         yield schema.check_table(session, table)
@@ -254,6 +256,7 @@ SCHEMES = (
         databases=True,
         token_as_user=False,
         check=check,
+        follow=follow,
         notes=security.note_unchecked_database,
         requires=_requires,
         common_name=True,

@@ -6,7 +6,7 @@ from a table, the catalog waits for no lock, and logs no error while the table i
 """
 # ruff: noqa: S608 all names are quoted
 
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
@@ -35,8 +35,7 @@ _RELATIONS = f"pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid {EQ
 _FULL_NAME = "pg_catalog.format('%I.%I', nspname, relname)"
 
 
-@dataclass(frozen=True)
-class _Relation:
+class _Relation(NamedTuple):
     """A table in the catalog: its name for SQL, with its schema, and the requested values."""
 
     full_name: str

@@ -9,8 +9,7 @@ from collections.abc import Collection
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.net.sql import Row
-from service_precheck.probe_steps.migrations.tables import MAX_ROWS
+from service_precheck.net.sql import MAX_ALL_ROWS, Row
 from service_precheck.system import clock
 
 from .client import Client, ServerError
@@ -60,7 +59,7 @@ class PostgresSession:
             **self._path,
         }
         try:
-            return self._server.query(_set_locally(settings) + query, MAX_ROWS)
+            return self._server.query(_set_locally(settings) + query, MAX_ALL_ROWS)
         except ServerError as error:
             if error.fatal:
                 raise
@@ -92,7 +91,7 @@ class PostgresSession:
             # A database may have thousands of schemas, one for each tenant.
             "ORDER BY is_visible DESC NULLS LAST, nspname, relname LIMIT 500"
         )
-        return self._server.query(self.set_path + query, MAX_ROWS)
+        return self._server.query(self.set_path + query, MAX_ALL_ROWS)
 
     def quoted(self, schema: str, table: str) -> str:
         """See `SqlSession`."""

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator
 
+from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.secrets import Password, keep_secret
 from service_precheck.core.text import percent_decoded
@@ -72,6 +73,16 @@ def notes(target: Target) -> tuple[str, ...]:
     if checks_only_sentinel(target):
         return ("the gate checks only the sentinel; to check its primary, add #sentinel=NAME",)
     return ()
+
+
+def follow(target: Target, connection: Connection) -> Target:
+    """Return the target with the options that a driver's URL implies."""
+    return (
+        target.with_default(SENTINEL, connection.primary_name)
+        .with_default(IS_SENTINEL, connection.is_sentinel and not connection.primary_name)
+        .with_default(SENTINEL_USER, connection.sentinel_user)
+        .with_default(SENTINEL_PASSWORD, connection.sentinel_password.reveal())
+    )
 
 
 def check(target: Target) -> Iterator[InvalidInput]:

@@ -36,6 +36,7 @@ from .options import (
     check,
     checks_only_sentinel,
     database,
+    follow,
     notes,
     sentinel_login,
 )
@@ -252,6 +253,7 @@ _REDIS = Scheme(
     port=default_port("redis"),
     databases=True,
     check=check,
+    follow=follow,
     notes=notes,
     common_name=True,
 )

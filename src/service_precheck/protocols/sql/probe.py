@@ -7,8 +7,12 @@ from collections.abc import Iterator, Mapping
 from urllib.parse import unquote_plus
 
 from service_precheck.catalogue.lookup import default_port
+from service_precheck.connections import dialects
+from service_precheck.connections.connection import Connection
+from service_precheck.connections.demands import Tls
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, blocked, invalid
+from service_precheck.core.secret_names import password_start
 from service_precheck.core.secrets import Password, keep_secret, printable, redacted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
@@ -16,7 +20,6 @@ from service_precheck.net.connect import connect
 from service_precheck.net.roots import system_roots
 from service_precheck.system import isolated
 from service_precheck.system.extras import SQL, Images, Requirement, dialect_remedy
-from service_precheck.targets import dialects
 from service_precheck.targets.masking import secrets_in
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.schema import TABLE
@@ -27,7 +30,7 @@ from service_precheck.targets.options.security import (
     ON_AUTH_REFUSED,
     check_credentials,
 )
-from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target, password_start
+from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import LINE, ValueKind
 
 # Other packages' dialects often use one of these without installing it.
@@ -69,6 +72,13 @@ def _driver(target: Target) -> str:
 def _has_nothing_to_check(target: Target) -> bool:
     """Return True for SQLite without options. The application creates a file that is missing."""
     return target.scheme.name == "sqlite" and not target.looks_inside
+
+
+def _follow(target: Target, connection: Connection) -> Target:
+    """Return a target that checks the certificate if a URL of SQL Server demands it."""
+    if connection.demands.tls is Tls.VERIFIED:
+        return target.with_default(CA, connection.demands.ca or "system")
+    return target
 
 
 def _notes(target: Target) -> tuple[str, ...]:
@@ -235,6 +245,7 @@ SCHEME = Scheme(
     token_as_user=False,
     attempt_timeout=10.0,
     check=_check,
+    follow=_follow,
     notes=_notes,
     requires=_requires,
 )

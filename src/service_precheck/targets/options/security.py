@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 
-from service_precheck.core.errors import InvalidInput
+from service_precheck.core.errors import ErrorKind, InvalidInput
 from service_precheck.core.secrets import keep_secret
 from service_precheck.targets.target import AnyOption, Option, Target, enclosed
 from service_precheck.targets.values import (
@@ -157,14 +157,6 @@ SESSION_TOKEN_ENV = Option(
 NO_LOGIN = "no credentials given"
 # Ends the ready verdict if a pooler or a proxy has refused the user that the gate has invented.
 BEHIND_PROXY = f"the server behind it was not checked ({NO_LOGIN})"
-# In `app:p@ss/word@db`, the host would be `ss`.
-SLASH_IN_PASSWORD = InvalidInput("the password contains a / that is not encoded", "write %2F")
-UNENCODED_CREDENTIALS = InvalidInput(
-    "the user or password seems to contain an @, /, ? or # that is not encoded",
-    "write %40 for each @ except the one before the host, and in the credentials %2F for /, "
-    "%3F for ? and %23 for #; or use #password-file=PATH",
-    part="@",
-)
 # HTTP Basic logins and ZooKeeper logins end the user's name at the first colon.
 COLON_IN_USER = InvalidInput(
     "the user contains a colon", "write only the name, and add #password-file=PATH"
@@ -186,6 +178,13 @@ def check_credentials(
     the scheme has no option `user`, the password needs no user, and a user before the host is an
     error.
     """
+    for error in _credential_errors(target, user_alone=user_alone, password_alone=password_alone):
+        yield error._replace(kind=ErrorKind.CREDENTIALS)
+
+
+def _credential_errors(
+    target: Target, *, user_alone: bool, password_alone: bool
+) -> Iterator[InvalidInput]:
     if not target.scheme.has(USER):
         user, password_alone = "", True
         if target.user:
@@ -241,7 +240,10 @@ def check_needs_credentials(
         elif target[option]:
             given.append(f"#{option.name}=")
     missing = "#user=NAME" if target.has_password() else LOGIN
-    return tuple(InvalidInput(f"{what} needs a user", f"add {missing}") for what in given)
+    return tuple(
+        InvalidInput(f"{what} needs a user", f"add {missing}", kind=ErrorKind.CREDENTIALS)
+        for what in given
+    )
 
 
 def check_data_key(target: Target) -> Iterable[InvalidInput]:

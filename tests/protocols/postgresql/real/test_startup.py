@@ -13,7 +13,7 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.stream import Stream
 from service_precheck.protocols.postgresql import probe
 from service_precheck.system import clock
-from service_precheck.targets.parsing import grammar
+from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask, verdict_on
 from tests.helpers.opening import opened

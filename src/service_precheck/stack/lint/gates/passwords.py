@@ -13,7 +13,7 @@ from service_precheck.stack.model.api.injection import GATES
 from service_precheck.stack.model.containers.gates import has_gate_image
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer
 from service_precheck.stack.model.containers.secrets import revealed
-from service_precheck.targets.parsing.variables import is_secret
+from service_precheck.targets.building.variables import is_secret
 
 # Only the variables from Secrets and unknown ones are still in a rendered manifest.
 _FLUX_VARIABLE = re.compile(r"\$\{(\w++)[^${}]*+\}")

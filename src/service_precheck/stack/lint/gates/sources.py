@@ -16,7 +16,7 @@ from service_precheck.stack.model.names.spelling import is_typo, lookalikes
 from service_precheck.stack.model.objects.configs import Config
 from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.model.producers.creators import has_creator
-from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
+from service_precheck.targets.grammar import TARGETS_VARIABLE
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from posixpath import basename
 
 from service_precheck.arguments import ANNOTATIONS_OPTION, WAIT_FOR
-from service_precheck.targets.parsing.grammar import lines
+from service_precheck.targets.grammar import lines
 
 from .containers import Container
 from .pods import PodTemplate

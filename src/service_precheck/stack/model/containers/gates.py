@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
 from service_precheck.arguments import (
@@ -14,22 +14,36 @@ from service_precheck.arguments import (
     read_gate_arguments,
     with_advice,
 )
-from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
 from service_precheck.core.runtime import Runtime
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import GATES, annotated_targets, is_injected
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.shell.suggestions import suggest
-from service_precheck.targets.groups import Node, is_auto, leaves
-from service_precheck.targets.parsing.auto import merged
-from service_precheck.targets.parsing.foreign_syntax import (
+from service_precheck.targets import schemes
+from service_precheck.targets.advice.foreign_syntax import (
     foreign_exec,
     misplaced_commands,
     starts_with_tool,
 )
-from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
-from service_precheck.targets.parsing.variables import REFERENCE
-from service_precheck.targets.target import Target
+from service_precheck.targets.auto import merged
+from service_precheck.targets.building.options import read_options
+from service_precheck.targets.building.own_errors import errors_in
+from service_precheck.targets.building.tree import Builder
+from service_precheck.targets.building.variables import Variables
+from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
+from service_precheck.targets.groups import Node, is_auto, leaves
+from service_precheck.targets.masking import for_display
+from service_precheck.targets.target import ON_TIMEOUT, OPTIONAL, TIMEOUT, Target
+from service_precheck.targets.templates.reader import read_template
+from service_precheck.targets.templates.template import (
+    REFERENCE,
+    Place,
+    TargetTemplate,
+    Template,
+    Variable,
+    walk,
+)
 
 from .guesses import guessed_targets
 from .resolved import ResolvedContainer, as_started
@@ -38,12 +52,10 @@ from .secrets import SecretValue
 # A variable in the place of a port, in a target without its options.
 _PORT_VARIABLE = re.compile(f":{REFERENCE.pattern}(?!@)")
 _OPTIONS = re.compile(r"#[^,]*")
-_OPTION_NAME_VARIABLE = re.compile(f"#[^#=]*{REFERENCE.pattern}")
 # The value of an option such as `#password-env=`.
 _NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
-# A variable in a form that the parser accepts almost anywhere. Only `_unknown_options` sees it.
-_STAND_IN = re.compile(r"___([\w.-]+?)___")
-_MADE_UP_URL = "postgresql://user@host/database"
+# These options decide whether a gate blocks. They need no credentials.
+_ABOUT_WAITING = (OPTIONAL.name, TIMEOUT.name, ON_TIMEOUT.name)
 
 # The text of a target, and its place.
 _Entry = tuple[str, str]
@@ -157,8 +169,8 @@ def gate_targets(container: ResolvedContainer) -> tuple[Node, ...]:
 def read_arguments(arguments: list[str], container: ResolvedContainer) -> GateCall:
     """Read `arguments` as a gate would, with the variables and files of a container.
 
-    Some values are unknown here, such as those from Secrets. If a target contains one, this checks
-    only the names of its options and its other variables.
+    Some values are unknown here, such as those from Secrets. If a target contains one, this reports
+    only the errors that no value could correct.
     """
     return _Reader(arguments, container, container.variables).read()
 
@@ -209,41 +221,37 @@ class _Reader:
         options = self._parsed.options
         errors = self._errors_in_options()
         unknown = self._unknown_variables(REFERENCE)
+        variables = Variables(self._values, {*unknown, *self._unknown_variables(_NAMED_VARIABLE)})
         known: list[_Entry] = []
-        partial: list[Node] = []
-        for entry in self._entries:
-            if set(REFERENCE.findall(entry[0])).isdisjoint(unknown):
-                known.append(entry)
-            else:
-                errors += _unknown_options(entry)
-                partial += self._with_secrets(entry, unknown)
+        incomplete: list[Template] = []
+        for text, place in self._entries:
+            if set(REFERENCE.findall(text)).isdisjoint(unknown):
+                known.append((text, place))
+                continue
+            try:
+                incomplete.append(read_template(text.strip()))
+                found = errors_in(incomplete[-1], variables)
+            except UsageError as error:
+                found = list(error.errors)
+            errors += (for_display(error, text, place) for error in found)
         # The errors of several texts may have one cause, such as a group that YAML has split.
         in_annotation = is_injected(self._container.spec)
         targets, rejections = _parse(known, self._values, in_annotation=in_annotation)
         errors += rejections
-        made_up = self._with_made_up_values(unknown)
-        errors += [found for found in self._unset_variables(made_up) if found not in errors]
-        skipped = tuple(found for found in errors if self._is_skipped(found, made_up))
-        errors = [found for found in errors if found not in skipped]
+        errors += (error for entry in self._entries for error in _unset_secrets(entry, variables))
+        skipped = tuple(error for error in errors if self._is_skipped(error, variables))
+        errors = [error for error in errors if error not in skipped]
         shown = self._with_common_cause(errors)
         if shown != errors:
             return GateCall(options, (), tuple(shown), unknown, ())
         if rejections:
             targets = _valid(known, self._values, in_annotation=in_annotation)
-        urls = tuple(self._hidden_urls(unknown, made_up))
+        partial = [node for one in incomplete for node in self._with_known_hosts(one, unknown)]
+        urls = tuple(url for one in incomplete for url in _hidden_url(one, variables))
         nodes = (*targets, *partial)
         auto = merged(nodes) if any(map(is_auto, nodes)) else None
         targets, partly_known = _without_auto(targets), _without_auto(partial)
         return GateCall(options, targets, tuple(errors), unknown, partly_known, skipped, urls, auto)
-
-    def _hidden_urls(
-        self, unknown: tuple[str, ...], made_up: dict[str, str]
-    ) -> Iterator[tuple[str, Target]]:
-        for text, place in self._entries:
-            start = REFERENCE.fullmatch(text.partition("#")[0])
-            if start and start[1] in unknown:
-                nodes, _ = _parse([(text, place)], made_up | {start[1]: _MADE_UP_URL})
-                yield from ((start[1], node) for node in nodes if isinstance(node, Target))
 
     def _errors_in_options(self) -> list[InvalidInput]:
         found = (error for error in self._parsed.errors if error.kind is not ErrorKind.UNSET)
@@ -262,26 +270,17 @@ class _Reader:
         may_have = self._container.may_have
         return tuple(name for name in names if may_have(name, as_port=name in ports))
 
-    def _with_made_up_values(self, unknown: tuple[str, ...]) -> dict[str, str]:
-        """Return all variables that may be set. The unknown ones get made-up values."""
-        names = (*unknown, *self._unknown_variables(_NAMED_VARIABLE))
-        made_up = self._values | dict.fromkeys(names, "1")
-        if "HOME" in made_up:
-            # The parser looks for libpq's files there, but this is not the gate's machine.
-            made_up["HOME"] = os.devnull
-        return made_up
-
-    def _is_skipped(self, error: InvalidInput, made_up: dict[str, str]) -> bool:
+    def _is_skipped(self, error: InvalidInput, variables: Variables) -> bool:
         """Return True if the gate would accept the target with this error, and only warn."""
-        entries = [(text, place) for text, place in self._entries if place == error.place]
-        targets, _ = _parse(entries, made_up, probed=True, allows_skipping=True)
-        return any(leaf.unusable for node in targets for leaf in leaves(node))
-
-    def _unset_variables(self, made_up: dict[str, str]) -> list[InvalidInput]:
-        """Return the errors about variables that nothing sets."""
-        with_variables = (entry for entry in self._entries if re.search("[(#]", entry[0]))
-        _, errors = _parse(with_variables, made_up, probed=True)
-        return [error for error in errors if error.kind is ErrorKind.UNSET]
+        # The reader looks for libpq's files in HOME, but this is not the gate's machine.
+        values = {name: value for name, value in self._values.items() if name != "HOME"}
+        unknown = {*variables.unknown, *(self._values.keys() - values.keys())}
+        builder = Builder(Variables(values, unknown), probed=True, allows_skipping=True)
+        texts = [text for text, place in self._entries if place == error.place]
+        with suppress(UsageError):
+            nodes = [builder.build(read_template(text.strip())) for text in texts]
+            return any(leaf.unusable for node in nodes for leaf in leaves(node))
+        return False
 
     def _with_common_cause(self, errors: list[InvalidInput]) -> Sequence[InvalidInput]:
         """Return other errors if the whole command line is not meant for the gate."""
@@ -298,20 +297,58 @@ class _Reader:
             return with_advice(errors, self._arguments)
         return foreign_exec(self._parsed.operands) or misplaced_commands(self._parsed.operands)
 
-    def _with_secrets(self, entry: _Entry, unknown: tuple[str, ...]) -> tuple[Node, ...]:
-        """Return a target with only those addresses from Secrets that its hosts and ports need."""
-        target, place = entry
+    def _with_known_hosts(self, template: Template, unknown: tuple[str, ...]) -> list[Node]:
+        """Return the target if its hosts are known. Secrets reveal only hosts and ports."""
+        options = (option for part in walk(template) for option in part.options)
+        deciding = (option for option in options if option.name in _ABOUT_WAITING)
+        if any(variable.name in unknown for option in deciding for variable in option.variables):
+            return []
         secrets = self._container.secret_addresses
-        values = self._values | secrets
-        start = REFERENCE.match(target)
-        if start and "://" in secrets.get(start[1], ""):
+        targets = [part for part in walk(template) if isinstance(part, TargetTemplate)]
+        revealed = {
+            variable.name: secrets[variable.name]
+            for target in targets
+            for variable in target.address.variables
+            if variable.name in secrets and _may_be_host(variable)
+        }
+        if isinstance(template, TargetTemplate) and any("://" in url for url in revealed.values()):
             # This URL has lost its credentials, which options such as `#role=` require.
-            target = re.sub(r"#(?!optional|timeout=|on-timeout=)[^#]*", "", target)
-        hidden = [name for name in unknown if name not in secrets]
-        for name in dict.fromkeys(REFERENCE.findall(target)):
-            if name in secrets and _with_known_hosts((target, place), values, [*hidden, name]):
-                hidden.append(name)
-        return _with_known_hosts((target, place), values, hidden)
+            kept = tuple(option for option in template.options if option.name in _ABOUT_WAITING)
+            template = template._replace(options=kept)
+        variables = Variables(self._values | revealed, set(unknown) - revealed.keys())
+        with suppress(UsageError):
+            node = Builder(variables, probed=False).build(template)
+            return [node] if all(leaf.host for leaf in leaves(node)) else []
+        return []
+
+
+def _may_be_host(variable: Variable) -> bool:
+    is_in_setting = variable.parameter.lower() in ("host", "port", "server")
+    return variable.place is Place.ADDRESS or is_in_setting
+
+
+def _hidden_url(template: Template, variables: Variables) -> list[tuple[str, Target]]:
+    """Return the variable and the options of `env(URL)#migration=42`, if the URL is unknown."""
+    whole = isinstance(template, TargetTemplate) and REFERENCE.fullmatch(template.address.written)
+    # MySQL has the same options for migrations.
+    scheme = schemes.built_in("postgresql") if whole and whole[1] in variables.unknown else None
+    if whole and scheme:
+        with suppress(UsageError):
+            given = read_options(template.options, scheme, variables)
+            return [(whole[1], Target(scheme, host=whole[0], bare=True, given=given))]
+    return []
+
+
+def _unset_secrets(entry: _Entry, variables: Variables) -> Iterator[InvalidInput]:
+    """Yield an error for each option like `#password-env=NAME` whose variable nothing sets."""
+    text, place = entry
+    if "-env=" not in text:
+        return
+    with suppress(UsageError):
+        for part in walk(read_template(text.strip())):
+            for error in variables.missing_secrets(part.options):
+                if error.kind is ErrorKind.UNSET:
+                    yield for_display(error._replace(member=part.written), text, place)
 
 
 def _without_auto(nodes: Iterable[Node]) -> tuple[Node, ...]:
@@ -319,26 +356,13 @@ def _without_auto(nodes: Iterable[Node]) -> tuple[Node, ...]:
 
 
 def _parse(
-    entries: Iterable[_Entry],
-    values: Mapping[str, str] | None,
-    *,
-    probed: bool = False,
-    allows_skipping: bool = False,
-    in_annotation: bool = False,
+    entries: Iterable[_Entry], values: Mapping[str, str], *, in_annotation: bool
 ) -> tuple[tuple[Node, ...], tuple[InvalidInput, ...]]:
     """Return either the targets, or the errors in them."""
     try:
-        root = parse_all(
-            entries,
-            values,
-            probed=probed,
-            elsewhere=True,
-            allows_skipping=allows_skipping,
-            in_annotation=in_annotation,
-        )
+        return parse_all(entries, values, probed=False, in_annotation=in_annotation).members, ()
     except UsageError as error:
         return (), error.errors
-    return root.members, ()
 
 
 def _valid(
@@ -350,30 +374,3 @@ def _valid(
         nodes, _ = _parse([entry], values, in_annotation=in_annotation)
         found += nodes
     return tuple(found)
-
-
-def _with_known_hosts(
-    entry: _Entry, values: dict[str, str], unknown: list[str]
-) -> tuple[Node, ...]:
-    """Return the target if its unknown variables are only in free text, such as a path."""
-    # The parser rejects `$(NAME)` as a host, a port, a number or a flag.
-    kept = {name: f"$({name})" for name in unknown}
-    nodes, _ = _parse([entry], values | kept)
-    for node in nodes:
-        if not all(leaf.host for leaf in leaves(node)):
-            return ()
-    return nodes
-
-
-def _unknown_options(entry: _Entry) -> list[InvalidInput]:
-    """Return the errors about unknown options, whatever a target's variables contain."""
-    target, place = entry
-    scheme, separator, _ = target.partition("://")
-    if not separator or not scheme.isalnum() or _OPTION_NAME_VARIABLE.search(target):
-        return []
-    _, errors = _parse([(REFERENCE.sub(r"___\1___", target), place)], None)
-    return [
-        found._replace(given=Masked(_STAND_IN.sub(r"env(\1)", found.given)), position=None)
-        for found in errors
-        if found.kind is ErrorKind.UNKNOWN_OPTION
-    ]

@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from service_precheck.discovery.formats import settings_in
-from service_precheck.discovery.guesses import discover
 from service_precheck.discovery.values import Skip
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.targets.auto import FILE
+from service_precheck.targets.building.guessed import discover
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
-from service_precheck.targets.options.auto import FILE
 from service_precheck.targets.target import Target
 
 from .resolved import ResolvedContainer

@@ -32,7 +32,7 @@ from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import servers
-from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
+from service_precheck.targets.grammar import TARGETS_VARIABLE
 
 from .evidence import Evidence, Origin
 

@@ -34,8 +34,8 @@ from service_precheck.stack.shell.waits import (
     parse_address,
     waits_of,
 )
+from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import Node
-from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
 
 _DEFAULT_PORTS = {scheme: str(default_port(scheme)) for scheme in ("http", "https")}

@@ -1,0 +1,104 @@
+"""The record that every reader returns: what a client connects to, and what it requires."""
+
+from enum import Enum, auto
+from typing import NamedTuple
+
+from service_precheck.core.errors import InvalidInput
+from service_precheck.core.secrets import NO_PASSWORD, Password
+
+from .demands import Demands
+from .hosts import Host
+
+
+class Failover(Enum):
+    """Which of several hosts a client needs."""
+
+    # The client finds the whole cluster through any of them, so one probe gets them all.
+    CLUSTER = auto()
+    ANY = auto()
+    # The first one is the source, and the client also needs one of its replicas.
+    FIRST_AND_ANY = auto()
+
+
+class Remedy(Enum):
+    """What the user can supply in place of a setting that the gate does not support."""
+
+    CA = auto()
+    CERT = auto()
+    KEY = auto()
+    TLS = auto()
+    USER = auto()
+
+
+class Unsupported(NamedTuple):
+    """A setting that is invalid, or that the gate cannot honour `unless` the user helps."""
+
+    error: InvalidInput
+    unless: Remedy | None = None
+
+
+class Unknown(NamedTuple):
+    """A parameter that the gate does not know.
+
+    If a password contains an `&`, its end looks like further parameters. Messages must not name
+    these, so they have `may_be_secret`.
+    """
+
+    name: str
+    value: str
+    may_be_secret: bool
+
+    def __repr__(self) -> str:
+        return f"Unknown({'***' if self.may_be_secret else self.name})"
+
+
+class Connection(NamedTuple):
+    """What a URL or a connection string says. Texts are decoded, and "" if they are missing."""
+
+    # Such as `postgresql`, `rediss` or `mssql+pymssql`. It is "" if the string does not show one.
+    scheme: str
+    hosts: tuple[Host, ...]
+    failover: Failover = Failover.CLUSTER
+    # The path of a Unix socket. The host is then `localhost`.
+    socket: str = ""
+
+    user: str = ""
+    password: Password = NO_PASSWORD
+    # What the driver takes if nobody names a user or a password.
+    default_user: str = ""
+    default_password: Password = NO_PASSWORD
+    password_variable: str = ""
+    demands: Demands = Demands()
+
+    # A database, a virtual host or an index.
+    database: str = ""
+    # The rest of a URL that the server or the probe interprets, still percent-encoded.
+    path: str = ""
+    query: str = ""
+
+    # PostgreSQL and MySQL
+    role: str = ""
+    session_options: str = ""
+    search_path: str = ""
+    migration_table: str = ""
+    creates_database: bool = False
+    # MongoDB
+    is_srv: bool = False
+    mechanism: str = ""
+    # Redis: whether the hosts are sentinels, the name of their primary, and their own login
+    is_sentinel: bool = False
+    primary_name: str = ""
+    sentinel_user: str = ""
+    sentinel_password: Password = NO_PASSWORD
+    # Elasticsearch
+    prefix: str = ""
+
+    # The gate must not log in while one of these remains.
+    unsupported: tuple[Unsupported, ...] = ()
+    unknown: tuple[Unknown, ...] = ()
+    # Sentences for the start of the log.
+    notes: tuple[str, ...] = ()
+
+    def __repr__(self) -> str:
+        """Show no further field, because a user or a query may be a token."""
+        return f"Connection({self.scheme!r}, {self.hosts!r}, ...)"

@@ -1,0 +1,73 @@
+"""Read any URL or connection string. The docstring of the package describes the steps."""
+
+from collections.abc import Callable, Mapping
+from importlib import import_module
+
+from service_precheck.core.errors import UsageError
+
+from .connection import Connection, Unsupported
+from .formats.parts import Parts
+from .kinds import SEVERAL_URLS, Format, Kind, kind_of, precedes_url
+from .services import other
+from .text import Text
+
+# The module under `formats` for each format. A run loads only those that it needs.
+_FORMATS = {
+    Format.URL: "url",
+    Format.JDBC: "url",
+    Format.R2DBC: "url",
+    Format.LIBPQ: "keywords",
+    Format.PDO: "keywords",
+    Format.GO: "go",
+    Format.DOTNET: "dotnet",
+    Format.DOTNET_REDIS: "dotnet",
+    Format.SQL_SERVER: "sql_server",
+    Format.ORACLE: "oracle",
+}
+_DOTNET = (Format.DOTNET, Format.DOTNET_REDIS)
+# Celery accepts a list of brokers with these schemes: `amqp://one;amqp://two`.
+_BROKERS = ("amqp", "amqps", "kafka", "redis", "rediss", "sentinel")
+
+
+def read(text: Text, environment: Mapping[str, str]) -> Connection:
+    """Return what a string requires. `environment` may contain the variables of libpq.
+
+    Raises UsageError if it is unclear which hosts the string names.
+    """
+    kind = kind_of(text.outline)
+    if kind.scheme == "nats" and len(urls := text.split(", *(?=nats://)")) > 1:
+        from .services import nats  # noqa: PLC0415 rarely needed
+
+        return nats.merged([read(url, environment) for url in urls])
+    rest = text[len(kind.prefix) :]
+    if kind.format in (Format.URL, Format.JDBC, Format.R2DBC) and precedes_url(rest.outline):
+        raise UsageError(SEVERAL_URLS)
+    if not kind.service and kind.format not in _DOTNET:
+        return other.read(rest, kind)
+    module = import_module(f".formats.{_FORMATS[kind.format]}", __package__)
+    split: Callable[[Text, Kind], Parts] = module.split
+    return interpret(split(rest, kind), environment)
+
+
+def interpret(parts: Parts, environment: Mapping[str, str]) -> Connection:
+    """Return what the parts of a string mean to its service. Raises UsageError as `read` does."""
+    name = "dotnet" if parts.kind.format in _DOTNET else parts.kind.service
+    module = import_module(f".services.{name}", __package__)
+    try:
+        found: Connection = module.read(parts, environment)
+    except UsageError:
+        if parts.problems:
+            # It is the more likely cause.
+            raise UsageError(parts.problems[0]) from None
+        raise
+    unsupported = (*map(Unsupported, parts.problems), *found.unsupported)
+    return found._replace(unsupported=unsupported, notes=parts.notes + found.notes)
+
+
+def brokers_in(text: Text) -> list[Text]:
+    """Return the URLs in Celery's list of alternative brokers, or none for any other text."""
+    if ";" not in text:
+        return []
+    urls = text[: len(text.outline.rstrip(";"))].split(r"; *(?=\w+://)")
+    is_list = len(urls) > 1 or text.outline.endswith(";")
+    return urls if is_list and all(kind_of(url.outline).scheme in _BROKERS for url in urls) else []

@@ -1,0 +1,67 @@
+"""The target `auto` and its options. `building.guessed` replaces it with the servers later."""
+
+from collections.abc import Iterable, Iterator
+from typing import NoReturn
+
+from service_precheck.core.errors import InvalidInput
+
+from .groups import AUTO, Node, is_auto
+from .masking import mask
+from .target import OPTIONAL, TIMEOUT, Form, Option, Scheme, Target
+from .values import PATH, TEXT
+
+
+class _Pattern(Option[tuple[str, ...]]):
+    """An option in which people may paste a variable's value instead of its name."""
+
+    def shown(self, value: object) -> str:
+        """Return a pattern, or only the harmless start of a URL or a connection string."""
+        text = str(value)
+        return mask(text) if set(text) & set("@=?") else text
+
+
+IGNORE = _Pattern(
+    "ignore", TEXT, "a variable, HOST or HOST:PORT to drop; * is a wildcard", many=True
+)
+FILE = Option(
+    "file", PATH, "also read this YAML, JSON, TOML, INI, properties or dotenv file", many=True
+)
+
+
+def _probe(*_: object) -> NoReturn:
+    raise AssertionError("the caller must replace auto with the targets that it finds")
+
+
+def _check(target: Target) -> Iterator[InvalidInput]:
+    if any(set(pattern) & set(", \n") for pattern in target[IGNORE]):
+        advice = "repeat the option, as in auto#ignore=REDIS_HOST#ignore=old-db"
+        yield InvalidInput("#ignore= takes one variable or host", advice, part="#ignore=")
+    if any("://" in path for path in target[FILE]):
+        yield InvalidInput("#file= cannot read a URL", "write the path of a file", part="#file=")
+
+
+SCHEME = Scheme(
+    AUTO,
+    Form.OBJECT,
+    _probe,
+    proves="the databases, caches, queues and search servers in the environment variables answer",
+    not_proves="that they accept the application's credentials, because the gate sends none",
+    example="auto#ignore=REDIS_HOST",
+    options=(
+        IGNORE,
+        FILE,
+        TIMEOUT.replace(
+            meaning="start without a server after this long (default: 1m for Redis and Memcached, "
+            "3m for others, and never with --timeout)"
+        ),
+        OPTIONAL.replace(meaning="report the servers, but do not wait for them"),
+    ),
+    check=_check,
+    common=(),
+)
+
+
+def merged(nodes: Iterable[Node]) -> Target:
+    """Return one `auto` with the options of all that are among the nodes."""
+    given = tuple(pair for node in nodes if is_auto(node) for pair in node.given)
+    return Target(SCHEME, host=AUTO, bare=True, given=given)

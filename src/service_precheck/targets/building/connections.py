@@ -1,0 +1,166 @@
+"""Build the targets that require the same as a connection. The functions raise UsageError.
+
+The user's own options always replace those that follow from the connection.
+"""
+
+from collections.abc import Iterator
+
+from service_precheck.connections.connection import Connection, Failover, Remedy
+from service_precheck.connections.hosts import NO_HOST, Host
+from service_precheck.connections.parameters import listed
+from service_precheck.core.errors import UsageError, invalid
+from service_precheck.core.secret_names import password_start
+from service_precheck.core.secrets import Secrets
+from service_precheck.net.addresses import is_address, one_spelling
+from service_precheck.targets.advice import misplaced
+from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node
+from service_precheck.targets.options.security import (
+    AWS_IAM,
+    CA,
+    CERT,
+    INSECURE,
+    KEY,
+    PASSWORD_ENV,
+    PASSWORD_FILE,
+    TLS,
+    UNIX_SOCKET,
+    USER,
+)
+from service_precheck.targets.target import Form, Given, Scheme, Target, quoted
+
+from . import demands
+
+# Each host becomes a target with its own copy of the secrets.
+MAX_HOSTS = 1000
+# One of these options replaces a setting that the gate does not support.
+_REMEDIES = {
+    Remedy.CA: (CA, INSECURE),
+    Remedy.CERT: (CERT,),
+    Remedy.KEY: (KEY,),
+    Remedy.TLS: (TLS,),
+    Remedy.USER: (USER,),
+}
+_OF_GROUPS = frozenset(option.name for option in GROUP_OPTIONS)
+
+
+def targets_for(connection: Connection, written: Target) -> Node:
+    """Return a target, or a group with one for each host. `written` has the scheme and options."""
+    if written.scheme.form is Form.PATH:
+        return written.replace(path=connection.socket)
+    _reject_unsupported(connection, written)
+    connection = connection._replace(demands=demands.overridden(connection.demands, written))
+    if errors := list(demands.errors(connection, written.scheme)):
+        raise UsageError(*errors)
+    target = _with_settings(connection, _with_address(connection, written))
+    hosts = connection.hosts
+    if len(hosts) < 2 or connection.failover is Failover.CLUSTER:
+        return _at(hosts, target)
+    if len(hosts) > MAX_HOSTS:
+        raise invalid("the URL has too many hosts", "write several targets")
+    of_group, of_members = divided(target.given)
+    first = _at(hosts[:1], target.replace(given=of_members))
+    others = tuple(_at((host,), first).replace(notes=()) for host in hosts[1:])
+    if connection.failover is Failover.FIRST_AND_ANY:
+        return Group(GroupKind.ALL, 2, (first, Group(GroupKind.ANY, 1, others)), of_group)
+    return Group(GroupKind.ANY, 1, (first, *others), of_group)
+
+
+def divided(given: Given) -> tuple[Given, Given]:
+    """Return the options that belong to a whole group, and those for each of its members."""
+    of_group = tuple(pair for pair in given if pair[0] in _OF_GROUPS)
+    return of_group, tuple(pair for pair in given if pair[0] not in _OF_GROUPS)
+
+
+def _reject_unsupported(connection: Connection, written: Target) -> None:
+    for error, remedy in connection.unsupported:
+        if remedy is None or not any(map(written.has, _REMEDIES[remedy])):
+            raise UsageError(error)
+    misplaced.reject_in_connection(connection, written.scheme)
+
+
+def _with_address(connection: Connection, target: Target) -> Target:
+    """Return the target with the credentials, the path and the query."""
+    scheme, path = target.scheme, connection.path or "/" + quoted(connection.database, b"/?@ $")
+    if scheme.form in (Form.NAME, Form.HOST_PORT):
+        if connection.user or connection.password:
+            raise invalid(f"{scheme.name}:// does not take credentials", part="@")
+        if path != "/" or connection.query:
+            raise invalid(f"{scheme.name}:// takes no path", part=connection.path)
+        return target
+    reject_password_in(path, scheme)
+    user = connection.user or ("" if target.has(USER) else connection.default_user)
+    password = connection.password
+    if not password and not _names_password(target):
+        password = connection.default_password
+    return target.replace(user=user, password=password, path=path, query=connection.query)
+
+
+def reject_password_in(path: str, scheme: Scheme) -> None:
+    """Reject a path such as `/shop;password=x`, because the output shows paths."""
+    if password_start(path):
+        advice = "use #password-file=PATH" if scheme.has(PASSWORD_FILE) else "remove it"
+        problem = "the path contains a password, which the output would show"
+        raise invalid(problem, f"{advice}; only a ? starts the parameters of a URL", part=path)
+
+
+def _names_password(target: Target) -> bool:
+    return any(map(target.has, (PASSWORD_ENV, PASSWORD_FILE, AWS_IAM)))
+
+
+def _with_settings(connection: Connection, written: Target) -> Target:
+    """Return the target with the options and the notes that follow from the connection."""
+    target = demands.honouring(connection.demands, written)
+    target = target.with_default(UNIX_SOCKET, connection.socket)
+    if target.scheme.follow:
+        target = target.scheme.follow(target, connection)
+    notes = list(connection.notes)
+    variable = connection.password_variable
+    if variable and target.login_user and not (target.password or _names_password(target)):
+        target = target.with_default(PASSWORD_ENV, variable)
+        notes.append(f"the target has no password, so it uses {variable}")
+    if ignored := [parameter for parameter in connection.unknown if parameter.value]:
+        pronoun = "them" if len(ignored) > 1 else "it"
+        notes.append(f"the gate does not know {listed(ignored)}, and ignores {pronoun}")
+    # The output shows what the connection requires before what the user has added.
+    derived = target.replace(given=target.given[len(written.given) :])
+    with Secrets(target.secrets) as secrets:
+        given = (*_as_if_written(derived), *written.given)
+    return target.replace(given=given, secrets=tuple(secrets.values), notes=tuple(notes))
+
+
+def _as_if_written(target: Target) -> Iterator[tuple[str, object]]:
+    """Let each option check its text, and register its secrets, as it does for the user's."""
+    kinds = {option.name: option.kind for option in target.given_options}
+    for name, value in target.given:
+        yield name, kinds[name].read(value) if isinstance(value, str) else value
+
+
+def _at(hosts: tuple[Host, ...], target: Target) -> Target:
+    """Return the target with these hosts, each with its port or the scheme's default."""
+    scheme = target.scheme
+    if not hosts and scheme.has_driver:
+        return target
+    if not hosts:
+        raise UsageError(NO_HOST)
+    if len(hosts) > 1 and scheme.form is not Form.HOSTS:
+        advice = "write any(A, B) with a target for each host, or all(A, B) if all must be ready"
+        raise invalid(f"{scheme.name}:// takes one host", advice)
+    if scheme.form is Form.NAME:
+        _check_name(hosts[0], is_bare=target.bare)
+        return target.replace(host=hosts[0].name)
+    if scheme.port is None and not all(host.port for host in hosts):
+        raise invalid("the port is missing")
+    (name, port), *more = places = [(name, port or scheme.port or 0) for name, port in hosts]
+    if len({(one_spelling(name), port) for name, port in places}) < len(places):
+        raise invalid("a host appears twice", "name each host once")
+    return target.replace(host=name, port=port or None, more=tuple(more))
+
+
+def _check_name(host: Host, *, is_bare: bool) -> None:
+    if host.port:
+        raise invalid("a name lookup takes no port", part=f":{host.port}")
+    if is_address(host.name):
+        problem = "this is an IP address, so there is no name to look up"
+        raise invalid(problem, "write ADDRESS:PORT to check a port")
+    if is_bare and host.name.isdecimal():
+        raise invalid("this is a port number without a host")

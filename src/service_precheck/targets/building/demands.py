@@ -1,0 +1,101 @@
+"""Turn the security demands of a connection into the options of a target."""
+
+from collections.abc import Iterator
+
+from service_precheck.connections.connection import Connection
+from service_precheck.connections.demands import Demands, Tls, cannot_honour, needed_tls
+from service_precheck.connections.parameters import listed
+from service_precheck.core.errors import InvalidInput
+from service_precheck.targets.options.security import (
+    ALPN,
+    AWS_IAM,
+    CA,
+    CERT,
+    CERT_KEY,
+    INSECURE,
+    KEY,
+    MIN_DAYS,
+    MIN_TLS,
+    SERVER_NAME,
+    STARTTLS,
+    TLS,
+    UNIX_SOCKET,
+    VERIFY_CA,
+)
+from service_precheck.targets.target import Scheme, Target
+
+
+def overridden(demands: Demands, written: Target) -> Demands:
+    """Return the demands with the mode of TLS that the user's own options choose."""
+    if not written.scheme.has(INSECURE):
+        return demands
+    if demands.is_inherited and any(map(written.has, (CA, CERT, ALPN, MIN_DAYS))):
+        # These imply `#tls=require`, which a variable must not weaken.
+        demands = demands._replace(tls=Tls.VERIFIED)
+    return demands._replace(tls=_mode(demands, written))
+
+
+def _mode(demands: Demands, written: Target) -> Tls:
+    # Depending on the scheme, `#tls` is a flag or a mode.
+    requires_tls = written.has(TLS) and (written[TLS] is True or written[STARTTLS] == "require")
+    if (written.has(TLS) and not requires_tls) or written.has(UNIX_SOCKET):
+        return Tls.UNSPECIFIED
+    if written.is_set(INSECURE):
+        return Tls.ENCRYPTED
+    if requires_tls or written.has(SERVER_NAME):
+        return Tls.VERIFIED
+    # `#insecure=false` and `#aws-iam` make TLS stricter, but do not turn it on here.
+    has_tls = demands.tls > Tls.OFF
+    if has_tls and (written.has(INSECURE) or written.is_set(AWS_IAM)):
+        return Tls.VERIFIED
+    if demands.tls is Tls.VERIFIED_CA:
+        return Tls.VERIFIED_CA if written[CA] or demands.ca else Tls.VERIFIED
+    checks_chain = written.has(VERIFY_CA) if has_tls else written.is_set(VERIFY_CA)
+    if checks_chain or written.has(CA) or written.has(MIN_DAYS):
+        return Tls.VERIFIED
+    return demands.tls
+
+
+def errors(connection: Connection, scheme: Scheme) -> Iterator[InvalidInput]:
+    """Yield an error for each unknown parameter that may demand more than the target offers."""
+    for parameter in connection.unknown:
+        needed, shown = needed_tls(parameter.name, parameter.value), listed([parameter])
+        if needed is None or (scheme.has_driver and needed is not Tls.UNSPECIFIED):
+            yield cannot_honour(shown)
+        elif needed > connection.demands.tls:
+            problem = f"the gate does not know {shown}, which seems to require TLS"
+            yield InvalidInput(problem, f"{_how_to_verify(scheme)}, or remove the parameter")
+
+
+def _how_to_verify(scheme: Scheme) -> str:
+    if scheme.has(TLS):
+        return "add #tls" if scheme.option(TLS.name) is TLS else "add #tls=require"
+    return "add #ca=PATH" if scheme.has(CA) else f"use {scheme.name}s://"
+
+
+def honouring(demands: Demands, target: Target) -> Target:
+    """Return a target with the options for these demands, where it has none of its own."""
+    if not target.scheme.has(INSECURE):
+        # The scheme has no TLS, or leaves it to a driver.
+        return target
+    target = _with_mode(demands.tls, target)
+    if demands.tls >= Tls.VERIFIED_CA:
+        target = target.with_default(CA, demands.ca).with_default(SERVER_NAME, demands.server_name)
+    if demands.tls >= Tls.ENCRYPTED:
+        key = CERT_KEY if target.scheme.has(CERT_KEY) else KEY
+        target = target.with_default(CERT, demands.cert).with_default(key, demands.key)
+    if demands.tls is Tls.VERIFIED_CA:
+        target = target.with_default(VERIFY_CA, True)
+    return target.with_default(MIN_TLS, "1.3") if demands.tls_1_3 else target
+
+
+def _with_mode(tls: Tls, target: Target) -> Target:
+    if tls is Tls.ENCRYPTED:
+        return target.with_default(INSECURE, True)
+    is_implied = any(map(target.has, (CA, SERVER_NAME, MIN_DAYS)))
+    if tls is Tls.UNSPECIFIED or is_implied or not target.scheme.has(TLS):
+        return target
+    if target.scheme.option(TLS.name) is TLS:
+        return target.with_default(TLS, tls >= Tls.VERIFIED_CA)
+    modes = {Tls.OFF: "off", Tls.PREFERRED: "prefer"}
+    return target.with_default(STARTTLS, modes.get(tls, "require"))

@@ -1,0 +1,200 @@
+"""Build the target for one address with its options. The functions raise UsageError."""
+
+import re
+from collections.abc import Mapping, Sequence
+
+from service_precheck.connections import reader
+from service_precheck.connections.connection import Connection
+from service_precheck.connections.formats import url
+from service_precheck.connections.kinds import (
+    SEVERAL_URLS,
+    Format,
+    Kind,
+    is_sqlite,
+    kind_of,
+    precedes_url,
+)
+from service_precheck.connections.parameters import Parameters
+from service_precheck.connections.text import Text, strictly_decoded
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
+from service_precheck.core.secrets import Secrets
+from service_precheck.core.text import percent_decoded
+from service_precheck.targets import schemes
+from service_precheck.targets.advice import misplaced
+from service_precheck.targets.groups import AUTO, GROUP_START, Group, GroupKind, Node
+from service_precheck.targets.target import IN_PATH, Form, Scheme, Target
+from service_precheck.targets.templates.reader import check_characters
+from service_precheck.targets.templates.template import OptionTemplate, Place, TargetTemplate
+
+from .connections import divided, reject_password_in, targets_for
+from .options import blaming_plugin, read_options
+from .variables import Variables, has_password, shown_secret
+
+# A variable's value that starts like this is an attempt to control the gate.
+_NOT_AN_ADDRESS = rf"{GROUP_START.pattern}|(?i:(?:\w+:)*exec(?:\+\w+)*:/)"
+
+
+def read_single(
+    template: TargetTemplate, variables: Variables, environment: Mapping[str, str]
+) -> Node:
+    """Return a target, or a group if a driver's URL has several hosts.
+
+    Its scheme has not yet checked it. `environment` may contain the variables of libpq.
+    """
+    if problems := variables.problems(template.variables):
+        raise UsageError(*problems)
+    if template.address.written == AUTO:
+        from service_precheck.targets import auto  # noqa: PLC0415 other targets do not need it
+
+        given = read_options(template.options, auto.SCHEME, variables)
+        return Target(auto.SCHEME, host=AUTO, bare=True, given=given)
+    address = variables.fill(template.address)
+    _check_values(template, address.outline, variables)
+    try:
+        if brokers := reader.brokers_in(address):
+            nodes = [read_address(url, template.options, variables, {}) for url in brokers]
+            return group_of(GroupKind.ANY, nodes)
+        return read_address(address, template.options, variables, environment)
+    except UsageError as error:
+        if not template.address.variables:
+            raise
+        # A corrected address would show the values.
+        errors = (one if one.option else one._replace(corrected="") for one in error.errors)
+        raise UsageError(*errors) from None
+
+
+def group_of(kind: GroupKind, nodes: Sequence[Node]) -> Group:
+    """Return a group of nodes with the same options. It takes over those that groups have."""
+    members: list[Node] = []
+    for node in nodes:
+        member = node.replace(given=divided(node.given)[1])
+        if member not in members:
+            members.append(member)
+    need = 1 if kind is GroupKind.ANY else len(members)
+    return Group(kind, need, tuple(members), divided(nodes[0].given)[0])
+
+
+def _check_values(template: TargetTemplate, address: str, variables: Variables) -> None:
+    """Reject a value that is not an address in the place of one, or a secret in a path."""
+    for variable in template.address.variables:
+        secret = variables.secret(variable)
+        if variable.place is Place.PATH and secret:
+            raise shown_secret(variable)
+        if variable.place is not Place.ADDRESS:
+            continue
+        # The readers find the secrets in a URL or a connection string.
+        if secret and "://" not in secret and not has_password(secret):
+            raise shown_secret(variable)
+        if found := re.match(_NOT_AN_ADDRESS, address):
+            what = "a group or a negation" if found[0].endswith("(") else "a program"
+            raise UsageError(
+                InvalidInput(
+                    f"the environment variable {variable.name} contains {what}, not an address",
+                    "set it to a host or a URL; to pass whole targets in a variable, use "
+                    "PRECHECK_TARGETS",
+                    part=variable.written,
+                    kind=ErrorKind.VARIABLE,
+                )
+            )
+        check_characters(address)
+
+
+def read_address(
+    address: Text,
+    options: Sequence[OptionTemplate],
+    variables: Variables,
+    environment: Mapping[str, str],
+) -> Node:
+    """Like `read_single`, for an address that has its values."""
+    kind = kind_of(address.outline)
+    if is_sqlite(address.outline) and not any(name in ("table", "query") for _, name, _ in options):
+        # Each framework spells the path in its own way, and only these options need it.
+        return for_connection(_sqlite(address), options, variables)
+    if kind.format in (Format.DOTNET, Format.DOTNET_REDIS):
+        misplaced.reject_settings_in(options, kind)
+    scheme = scheme_of(kind, address.outline)
+    try:
+        if scheme and scheme.form in (Form.PATH, Form.OBJECT):
+            path = _path(address[len(kind.prefix) :], scheme)
+            return _written(scheme, options, variables).replace(path=path)
+        return for_connection(reader.read(address, environment), options, variables)
+    except UsageError as error:
+        from service_precheck.targets.advice import guesses  # noqa: PLC0415 only for errors
+
+        raise UsageError(*guesses.with_advice(error.errors, address.outline, scheme)) from None
+
+
+def for_connection(
+    connection: Connection, options: Sequence[OptionTemplate], variables: Variables
+) -> Node:
+    """Return the target or group for a connection. Its scheme has not yet checked it."""
+    if connection.scheme:
+        written = _written(_load(connection.scheme), options, variables)
+    elif connection.unsupported:
+        raise UsageError(connection.unsupported[0].error)
+    else:
+        # Check a connection if there is a port, else look up the name.
+        name = "tcp" if any(host.port for host in connection.hosts) else "dns"
+        written = _written(_load(name), options, variables).replace(bare=True)
+    with blaming_plugin(written.scheme):
+        return targets_for(connection, written)
+
+
+def _written(scheme: Scheme, options: Sequence[OptionTemplate], variables: Variables) -> Target:
+    """Return a target with only its options, and the secrets in them."""
+    with Secrets() as secrets:
+        given = read_options(options, scheme, variables)
+    return Target(scheme, given=given, secrets=tuple(secrets.values))
+
+
+def scheme_of(kind: Kind, address: str) -> Scheme | None:
+    """Return the scheme that the start of an address names, or None if only the rest shows it."""
+    if kind.service:
+        return schemes.built_in(kind.scheme) or _load(kind.service)
+    return _load(kind.scheme, address) if kind.format is Format.URL else None
+
+
+def _load(name: str, address: str = "") -> Scheme:
+    try:
+        scheme = schemes.load(name) if name.isascii() and name else None
+    except schemes.Unusable as error:
+        is_missing = isinstance(error.__cause__, ImportError)
+        advice = (
+            "install it with its dependencies"
+            if is_missing
+            else "report this to the package's authors"
+        )
+        raise invalid(f"the package that adds {name}:// does not load: {error}", advice) from None
+    if scheme is None:
+        from service_precheck.targets.advice import guesses  # noqa: PLC0415 only for errors
+
+        raise UsageError(guesses.unknown_scheme(address))
+    return scheme
+
+
+def _sqlite(address: Text) -> Connection:
+    """Return a connection without a file. Raises UsageError if an option is in the query."""
+    parameters = Parameters(url.parameters(address.cut("?")[1], percent_decoded))
+    connection = Connection("sqlite", ())
+    unknown = parameters.unknown()
+    misplaced.reject_in_connection(connection._replace(unknown=unknown), _load("sqlite"))
+    return connection
+
+
+def _path(text: Text, scheme: Scheme) -> str:
+    """Return the path of a file, or that of an object such as `job/migrate`."""
+    path, typed = text.joined(strictly_decoded), text.outline
+    if precedes_url(typed):
+        raise UsageError(SEVERAL_URLS)
+    if scheme.form is Form.PATH:
+        if not path.startswith("/"):
+            raise invalid("the path is not absolute", part=typed)
+        if " " in typed:
+            advice = "write each argument as #arg=" if scheme.option("arg") else "write %20 for it"
+            raise invalid("the path contains a space", advice, part=typed[typed.index(" ") :])
+        for mark in IN_PATH.decode():
+            if mark in typed:
+                advice = f"name one file, or write %{ord(mark):02X} if it is a part of the name"
+                raise invalid(f"{mark!r} is not a wildcard", advice, part=mark)
+    reject_password_in(path, scheme)
+    return path

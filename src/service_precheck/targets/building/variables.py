@@ -1,0 +1,146 @@
+"""The values of the environment variables, and the rules for using one in a template."""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+
+from service_precheck.connections.text import Text
+from service_precheck.core import secret_names
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, similar
+from service_precheck.net.addresses import is_address
+from service_precheck.system.environment import secret_problem
+from service_precheck.targets.target import is_usual_name
+from service_precheck.targets.templates.template import OptionTemplate, Phrase, Place, Variable
+
+# The usual reason for a line break at the end of a value.
+ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `printf %s`"
+
+
+class Variables:
+    """The variables that are set. Those in `unknown` may be set, but we cannot see their values."""
+
+    def __init__(self, values: Mapping[str, str], unknown: Collection[str] = ()) -> None:
+        self.values = values
+        self.unknown = unknown
+
+    def problems(self, used: Iterable[Variable]) -> list[InvalidInput]:
+        """Return an error for each variable that is missing, or whose value cannot be right."""
+        found = (self._problem(variable) for variable in used if variable.name not in self.unknown)
+        return [problem for problem in found if problem]
+
+    def fill(self, phrase: Phrase) -> Text:
+        """Return a phrase with its values. A field whose value is unknown reads `env(NAME)`.
+
+        Raises UsageError if an address is unknown, or if a variable has one of the `problems`.
+        """
+        if problems := self.problems(phrase.variables):
+            raise UsageError(*problems)
+        texts: list[Text] = []
+        for part in phrase.parts:
+            if isinstance(part, Text):
+                texts.append(part)
+            elif part.place is Place.ADDRESS:
+                follows_bracket = bool(texts) and texts[-1].outline.endswith("[")
+                texts.append(self._address(part, follows_bracket=follows_bracket))
+            elif part.name in self.unknown:
+                texts.append(part.as_typed())
+            else:
+                texts.append(Text.value(self.values.get(part.name, part.written)))
+        return Text.join(texts)
+
+    def _address(self, variable: Variable, *, follows_bracket: bool) -> Text:
+        if variable.name in self.unknown:
+            problem = f"the value of {variable.name} is unknown"
+            raise UsageError(InvalidInput(problem, kind=ErrorKind.VARIABLE))
+        value = self.values[variable.name]
+        needs_brackets = ":" in value and is_address(value) and not follows_bracket
+        return Text(f"[{value}]" if needs_brackets else value)
+
+    def secret(self, variable: Variable) -> str:
+        """Return the value of a variable if it is a secret, or else ""."""
+        value = "" if variable.name in self.unknown else self.values.get(variable.name, "")
+        is_name = variable.names_secret and "://" not in value and not has_password(value)
+        return value if is_secret(variable.name, value) and not is_name else ""
+
+    def _problem(self, variable: Variable) -> InvalidInput | None:
+        name, place = variable.name, variable.place
+        if name not in self.values:
+            return None if variable.may_be_command else self._unset(variable)
+        value = self.values[name]
+        if variable.may_be_empty and not value:
+            return None
+        if reason := secret_problem(value.strip()):
+            # With an empty value, most targets would check something else.
+            what = "a host or a URL" if place is Place.ADDRESS else "a value"
+            advice = f"set it to {what}, or remove it from the target"
+        elif place in (Place.ADDRESS, Place.SETTING) and value != value.strip():
+            # The application would get the value as it is, and fail after the gate has opened.
+            reason = "starts or ends with white space or a line break"
+            advice = f"remove it from the value; {ECHO_ADDS_LINE_BREAK}"
+        else:
+            return None
+        problem = f"the environment variable {name} {reason}"
+        return InvalidInput(problem, advice, part=variable.written, kind=ErrorKind.VARIABLE)
+
+    def _unset(self, variable: Variable) -> InvalidInput:
+        name, prefix = variable.name, variable.written.partition("(")[0]
+        advice = "set it in the container's env, or export it if you run the gate from a shell"
+        if near := [f"env({known})" for known in similar(name, self.values, "_")]:
+            advice = f"did you mean {' or '.join(near)}?"
+        # A secret or a query may contain `env(`, too. But it hardly has a name in capitals there.
+        is_doubtful = not name.isupper() and variable.place is not Place.ADDRESS
+        shown = "***" if is_doubtful else name
+        if is_doubtful or variable.is_in_script:
+            advice += f" (if it is not a variable, write {prefix}%28{shown}))"
+        problem = f"the environment variable {shown} is not set"
+        return InvalidInput(problem, advice, part=variable.written, kind=ErrorKind.UNSET)
+
+    def missing_secrets(self, options: Iterable[OptionTemplate]) -> Iterator[InvalidInput]:
+        """Yield an error for each option like `#password-env=NAME` whose variable has no value."""
+        for option in options:
+            if not option.name.endswith("-env") or option.value is None or option.variables:
+                continue
+            name = self.fill(option.value).decoded()
+            reason = "" if name in self.unknown else secret_problem(self.values.get(name, ""))
+            if not reason:
+                continue
+            problem = f"the environment variable {name} {reason}"
+            advice = "set it before service-precheck starts"
+            if not is_usual_name(name):
+                problem = f"the variable that #{option.name}= names {reason}"
+                advice = f"write #{option.name}=NAME"
+            elif option.name == "password-env" and name not in self.values:
+                advice += ", or remove the option if the user has no password"
+            elif option.name == "password-env" and not self.values[name]:
+                advice += f"; to allow an empty password, write USER:env({name})@HOST instead"
+            kind = ErrorKind.VARIABLE if name in self.values else ErrorKind.UNSET
+            yield InvalidInput(problem, advice, part=f"#{option.name}=", kind=kind)
+
+
+def is_secret(name: str, value: str) -> bool:
+    """Return True if the name or the value of a variable marks it as a secret."""
+    if has_password(value):
+        return True
+    folder, slash, _ = value[1:].partition("/")
+    is_path = value.startswith("/") and bool(slash) and folder.isalpha() and folder.islower()
+    return bool(value) and not is_path and secret_names.is_secret(name)
+
+
+def has_password(value: str) -> bool:
+    """Return True if a URL or a connection string may contain a password."""
+    userinfos = (url.rpartition("@")[0] for url in value.split("://")[1:])
+    has_colon = any(":" in userinfo.partition("/")[0] for userinfo in userinfos)
+    return has_colon or secret_names.password_start(value) > 0
+
+
+def shown_secret(variable: Variable, option: str = "") -> UsageError:
+    """Return the exception for a secret in a place that the output shows, such as this option."""
+    advice = "use it only where the gate masks it, as in #header=NAME: VALUE or a password"
+    if option.endswith("-file"):
+        advice = f"write the path of a file here, or for a password #password-env={variable.name}"
+    return UsageError(
+        InvalidInput(
+            f"the variable {variable.name} looks like a secret, and the output would show it here",
+            f"{advice}; if it is not a secret, use another variable",
+            part=variable.written,
+            kind=ErrorKind.OWN_TEXT,
+        )
+    )

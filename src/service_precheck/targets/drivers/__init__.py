@@ -1,1 +1,0 @@
-"""The URLs of drivers, with their credentials and their security demands."""

@@ -1,1 +1,0 @@
-"""The connection strings of .NET's drivers. This package loads only if a target has one."""

@@ -1,1 +1,0 @@
-"""The parser of targets and groups, and its advice for invalid texts."""

@@ -1,0 +1,1 @@
+"""Our own syntax: groups, options and variables. It is read before any variable is."""
