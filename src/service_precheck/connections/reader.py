@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from importlib import import_module
 
-from service_precheck.core.errors import UsageError
+from service_precheck.core.errors import UsageError, invalid
 
 from .connection import Connection, Unsupported
 from .formats.parts import Parts
@@ -34,6 +34,8 @@ def read(text: Text, environment: Mapping[str, str]) -> Connection:
 
     Raises UsageError if it is unclear which hosts the string names.
     """
+    if not text.outline.isprintable():
+        raise invalid("a character is not printable", "remove it, or percent-encode it")
     kind = kind_of(text.outline)
     if kind.scheme == "nats" and len(urls := text.split(", *(?=nats://)")) > 1:
         from .services import nats  # noqa: PLC0415 rarely needed
