@@ -36,6 +36,7 @@ FOUND = {
     "URL=postgresql://db/shop?gssencmode=require": POSTGRESQL,
     "URL=jdbc:mysql://db/shop?useSSL=true&trustCertificateKeyStoreUrl=file:/a.jks": MYSQL,
     "URL=jdbc:sqlserver://db:1434;databaseName=shop;user=sa;password=p@ss": "db:1434",
+    "URL=jdbc:sqlserver://db;user=sa;password=a;b": "db:1433",
     "URL=jdbc:oracle:thin:app/pw@//db:1522/shop": "db:1522",
     "URL=rediss://:pw@kv:6380/2": "rediss://kv:6380/",
     "REDIS_URL=tls://kv:6380": "rediss://kv:6380/",

@@ -18,6 +18,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from service_precheck import CallLimits, UsageError
+from service_precheck.connections.demands import Tls
 from service_precheck.integrations.django import databases, project
 from service_precheck.integrations.django.services import cache_connections
 from service_precheck.protocols.redis.options import SENTINEL_PASSWORD
@@ -200,6 +201,13 @@ def test_precheck_setting() -> None:
     assert (group[OPTIONAL], group[RUNBOOK]) == (True, "https://wiki/a#b")
     assert [leaf[ROLE] for leaf in leaves(group)] == ["primary", "primary"]
     assert str(own) == "a:1#name=broker"
+
+
+def test_the_first_parameter_counts() -> None:
+    """It does for redis-py, which would verify the certificate."""
+    url = "rediss://a/0?ssl_cert_reqs=required&ssl_cert_reqs=none"
+    (connection,) = cache_connections(cache(REDIS, url)["CACHES"]["default"])
+    assert connection.demands.tls is Tls.VERIFIED
 
 
 @pytest.mark.parametrize(

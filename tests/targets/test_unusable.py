@@ -43,6 +43,9 @@ def unusable(node: Node) -> list[bool]:
         "app:hunter2@tcp(env(A):3306)/shop",
         "postgresql://app@db/shop#migration=env(A)#migration-tool=django",
         "redis://env(A)/env(B)",
+        "amqp://env(A):env(B_PASSWORD)@env(C);amqp://app:env(B_PASSWORD)@env(D)",
+        "postgresql://env(A):env(B)/shop?user=a@b",
+        "env(A);Database=env(B)",
         "mongodb+srv://app:hunter2@env(A)/shop",
         "http://api:8080env(A)#header=Authorization: Bearer env(API_TOKEN)",
         "kube://env(A)#key=tls.crt",
@@ -97,6 +100,7 @@ def test_unusable_value(value: str, form: str) -> None:
         ("db:80#timeout=env(A)#on-timeout=start", "A is not set"),
         (f"db:99999{START}", "port"),
         (f"env(A):99999{START}", "port"),
+        (f"postgresql://env(A):DB_PORT/shop{START}", "port"),
         (f"postgress://env(A){START}", "postgresql"),
         (f"env(A)#nonsense{START}", "option"),
         (f"env(A)#role=boss{START}", "boss"),
@@ -104,10 +108,9 @@ def test_unusable_value(value: str, form: str) -> None:
         (f"http://env(A)#role=primary{START}", "no such option"),
         (f"http://api#nonsense=env(A){START}", "option"),
         (f"http://api:99999#header=env(A){START}", "port"),
-        (f"http://bad!host/env(A){START}", "host name is not valid"),
+        (f"http://app:env(A)@bad!host/{START}", "host name is not valid"),
         (f"postgresql://app:env(A)@db?sslcrl=/crl{START}", "sslcrl"),
         (f"postgresql://db/shop#role=primary{START}", "user"),
-        (f"postgresql://app@env(A):env(B)/shop?sslmode=requre{START}", "TLS mode is unknown"),
         (f"jdbc:sqlserver://env(A)#verify-ca{START}", "no such option"),
         (f"env(A)#role=primary#role=replica{START}", "twice"),
         (f"postgresql://app@db/shop#password-env=A#role=boss{START}", "boss"),
@@ -157,10 +160,25 @@ def test_good_url_gets_no_blame(options: str, words: str) -> None:
         read(f"env(URL){options}{START}", URL="postgresql://app:hunter2@db/shop")
 
 
-def test_good_host_gets_no_blame() -> None:
-    """The user has typed the path, so no other host would help."""
-    with pytest.raises(UsageError, match="not a number"):
-        read(f"redis://env(HOST)/shop{START}", HOST="cache")
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("redis://env(HOST)/shop", "not a number"),
+        ("postgresql://app@env(HOST)/shop?sslmode=requre", "TLS mode is unknown"),
+    ],
+)
+def test_good_host_gets_no_blame(text: str, words: str) -> None:
+    """The user has typed the rest of the URL, so no other host would help."""
+    with pytest.raises(UsageError, match=words):
+        read(text + START, HOST="db")
+    assert unusable(read(text + START, HOST="bad!host")) == [True]
+
+
+def test_a_variable_of_libpq() -> None:
+    """The target does not name it, but its value is to blame."""
+    (target,) = leaves(read(f"postgresql://app@db/shop{START}", PGSSLCRL="/crl"))
+    assert target.unusable is not None
+    assert "PGSSLCRL" in target.unusable.problem
 
 
 def test_a_secret_in_a_path() -> None:

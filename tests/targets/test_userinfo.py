@@ -6,7 +6,7 @@ import re
 from contextlib import suppress
 
 import pytest
-from hypothesis import given
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import UsageError
@@ -14,6 +14,7 @@ from service_precheck.targets.auto import merged
 from service_precheck.targets.building.guessed import discover
 from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import Target
 
 
 @pytest.mark.parametrize(
@@ -30,6 +31,8 @@ from service_precheck.targets.groups import leaves
         "mysql://app:8374/Zq@db",
         "redis://Zq?8374@cache:6379",
         "postgresql://db:x/shop?password=8374@Zq",
+        "postgresql://db:/shop?sslmode=verify-full&user=8374@Zq",
+        "redis://cache:?auth=8374@Zq",
         "http://app:Zq/8374@api",
         "mysql://app:a@Zq/8374@db/shop",
         "mongodb://app:8374@Zq@db/shop",
@@ -54,6 +57,9 @@ def test_an_ambiguous_login(url: str) -> None:
         "http://db:80/@scope/name",
         "app:a@b/c@tcp(db:3306)/shop",
         "mysql://app:a@b@tcp(db:3306)/shop",
+        "mysql://app:tcp(a)@db/shop",
+        "sqlserver://db:1433?user+id=a@b&password=c",
+        "app:a@tcp(db)/shop?loc=tcp(b)",
         "mysql+pymysql://app@server:pw@db/shop",
         "postgresql+psycopg2://app:pw@db:5432/a%40b?application_name=a@b",
         "postgresql+psycopg2://db:5432/shop#user=app@server",
@@ -110,7 +116,7 @@ def test_a_plus_sign(url: str, has_note: bool) -> None:
 
 
 @pytest.mark.parametrize(
-    "password", ["ab/Cd+9=", "ab?Cd9", "/Zq", "12a/b?c=d", "123456/a", "a#b/c"]
+    "password", ["ab/Cd+9=", "ab?Cd9", "/Zq", "12a?b=c/d", "123456/a", 'a "b', "a#b/c"]
 )
 @pytest.mark.parametrize(
     "start",
@@ -135,48 +141,41 @@ def test_a_pasted_password(start: str, password: str) -> None:
         assert [leaf.host for leaf in leaves(guess)] == ["db"]
 
 
-# Each password has a marker, so that a test finds any part of it.
-PIECES = st.sampled_from((*"/?+=:,;&#[]!$@", "Zq", "zq=", "8374", "password="))
+# Some pieces are markers, so that a test finds any part of a password.
+PIECES = st.sampled_from((*"/?+=:,;&#[]!$@ ", "Zq", "zq=", "8374", "password="))
 PASSWORDS = st.lists(PIECES, min_size=1, max_size=6).map("".join)
 SCHEMES = st.sampled_from(("postgresql", "postgresql+psycopg", "mysql+pymysql", "mssql+pymssql"))
 ENDS = st.sampled_from(("db", "db:7", "db/shop", "db:7/shop", "db/shop?charset=utf8"))
+# Such a password starts like a port, or contains parameters, so the URL has a second reading.
+DOUBTFUL = r"^\d{1,5}[/?,]|(^|/.*)\?.*=|password="
 
 
-def output_for(url: str) -> tuple[str, str | None]:
-    """Return all that `env(URL)` and `auto` show or look up, and the password if there is one."""
-    shown = repr(discover({"DATABASE_URL": url}, merged(()), (), None))
+def read(url: str) -> Target | UsageError:
+    """Return the first target for `env(URL)`, or the error."""
     try:
-        targets = list(leaves(parse_all([("env(URL)", "")], {"URL": url}, probed=False)))
+        return next(leaves(parse_all([("env(URL)", "")], {"URL": url}, probed=False)))
     except UsageError as error:
-        return f"{shown} {error}", None
-    return f"{shown} {targets} {targets[0].notes}", targets[0].password.reveal()
-
-
-def starts_with_port(password: str) -> bool:
-    """Return True if `app:PASSWORD` also reads as a host with a port."""
-    return bool(re.match(r"\d{1,5}[/?,]", password))
+        return error
 
 
 @pytest.mark.slow
-@given(SCHEMES, PASSWORDS.filter(lambda text: "@" not in text and "password=" not in text), ENDS)
+@given(SCHEMES, PASSWORDS, ENDS)
 def test_the_gate_reads_the_password_that_the_drivers_read(
     scheme: str, password: str, end: str
 ) -> None:
-    """SQLAlchemy accepts all of these URLs, and libpq some. Only a port makes the gate refuse."""
+    """SQLAlchemy accepts all URLs with one `@`, and libpq some."""
     from psycopg import ProgrammingError  # noqa: PLC0415 the fast tests need neither
     from psycopg.conninfo import conninfo_to_dict  # noqa: PLC0415
     from sqlalchemy import make_url  # noqa: PLC0415
 
+    assume("@" not in password and not re.search(DOUBTFUL, password))
     url = f"{scheme}://app:{password}@{end}"
-    shown, ours = output_for(url)
-    assert make_url(url).password == password
-    if starts_with_port(password) and ours != password:
-        return
-    assert ours == password
-    assert "://db:" in shown or "@db" in shown
+    target, theirs = read(url), make_url(url)
+    assert isinstance(target, Target)
+    assert (target.host, target.password.reveal()) == (theirs.host, theirs.password)
     with suppress(ProgrammingError):
         # libpq stops at a slash. It then finds no password, and fails at the invalid port.
-        assert conninfo_to_dict(url).get("password", ours) == ours
+        assert conninfo_to_dict(url).get("password", password) == password
 
 
 @pytest.mark.slow
@@ -184,6 +183,12 @@ def test_the_gate_reads_the_password_that_the_drivers_read(
 def test_no_part_of_a_password_shows(scheme: str, password: str, end: str) -> None:
     """However the gate reads a URL, the password is neither in the output nor in a host."""
     url = f"{scheme}://app:{password}@{end}"
-    shown, _ = output_for(url)
+    shown = repr(discover({"DATABASE_URL": url}, merged(()), (), None))
+    result = read(url)
+    if isinstance(result, UsageError):
+        shown += str(result)
+    elif not re.search(r"[?&]\w+=[^&]*$", password):
+        # Otherwise, the URL may be valid as it stands, with the last @ in the value of a parameter.
+        shown += f"{result} {result.notes}"
     assert "zq" not in shown.lower()
     assert "8374" not in shown

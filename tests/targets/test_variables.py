@@ -283,6 +283,21 @@ def test_passwords_and_arguments_may_be_empty() -> None:
         assert read(text.format("env(EMPTY)")) == read(text.format(""))
 
 
+@pytest.mark.parametrize(
+    ("end", "value"), [("?env(Q)", "sslmode=verify-full"), ("env(Q)", "?sslmode=verify-full")]
+)
+def test_a_variable_cannot_contain_whole_parameters(end: str, value: str) -> None:
+    """The value would be one name, so the gate would drop the demand for TLS."""
+    with pytest.raises(UsageError, match=r"\?sslmode=env\(MODE\)"):
+        parse_all([(f"postgresql://app@db/shop{end}", "")], {"Q": value})
+
+
+def test_a_user_with_a_password_in_one_variable() -> None:
+    """The output would show both as the user."""
+    with pytest.raises(UsageError, match="LOGIN looks like a secret"):
+        parse_all([("postgresql://env(LOGIN)@db", "")], {"LOGIN": "app:hunter22"})
+
+
 def test_a_variable_cannot_name_an_option() -> None:
     """Whoever sets the variable could otherwise add `#optional`."""
     with pytest.raises(UsageError, match="cannot be the name of an option"):

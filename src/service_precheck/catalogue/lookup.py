@@ -39,10 +39,3 @@ def substitute_for(scheme: str) -> Substitute | None:
             if substitute.scheme == scheme:
                 return substitute
     return None
-
-
-def target_at(scheme: str, address: str) -> str:
-    """Return the text of the target that proves the most about a service at `HOST:PORT`."""
-    if substitute := substitute_for(scheme):
-        return substitute.form.format(address)
-    return f"{scheme}://{address}"

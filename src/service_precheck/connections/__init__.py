@@ -13,7 +13,8 @@ Each string is read once, in three steps. `reader.read` takes them:
 | `connection` | the result |
 
 To support a driver's parameter, take it from the `Parameters` in the service's module, and store
-it in a field of `Connection`. The scheme's `follow` then turns this field into an option.
+it in a field of `Connection`. The scheme's `follow` then turns this field into an option. If the
+parameter was in `HARMLESS`, remove it there. For .NET, add its keyword to `dotnet_keywords`.
 
 A reader raises UsageError only if it cannot tell which hosts a string names. Any other problem goes
 into `Connection.unsupported`, so that `auto` still finds the hosts. No message quotes a value,

@@ -74,7 +74,6 @@ _SERVICES = {
 _PDO = {"mysql": "mysql", "pgsql": "postgresql"}
 # Celery's library kombu has default credentials for these schemes.
 _OF_KOMBU = ("librabbitmq", "pyamqp")
-_GO_NETWORKS = ("tcp(", "unix(")
 # libpq's connection strings start with one of these.
 _LIBPQ = ("host", "hostaddr", "port", "dbname", "user", "password", "sslmode", "application_name")
 _SQLITE = ("sqlite", "sqlite3", "sqlite+aiosqlite", "sqlite+pysqlite", "spatialite")
@@ -134,7 +133,7 @@ def _url_kind(start: str, rest: str) -> Kind:
     if name in _OF_KOMBU:
         return Kind(Format.URL, "amqp", "kombu", prefix)
     scheme, _, driver = (name, "", "") if name in _SERVICES else name.partition("+")
-    if scheme == "mysql" and any(network in rest for network in _GO_NETWORKS):
+    if scheme == "mysql" and _has_go_network(rest):
         return Kind(Format.GO, "mysql", prefix=prefix)
     if canonical(scheme) in _SERVICES:
         return Kind(Format.URL, canonical(scheme), driver, prefix)
@@ -145,10 +144,13 @@ def _kind_without_slashes(text: str) -> Kind:
     name, _, rest = text.partition(":")
     if name in _PDO and re.match(r"[; ]*[\w ]+=", rest):
         return Kind(Format.PDO, _PDO[name], prefix=f"{name}:")
-    has_network = any(f"@{network}" in f"@{text}" for network in _GO_NETWORKS)
-    if has_network and " " not in text.partition("(")[0]:
+    if _has_go_network(text) and " " not in text.partition("(")[0]:
         return Kind(Format.GO, "mysql")
     return Kind(Format.BARE)
+
+
+def _has_go_network(text: str) -> bool:
+    return text.startswith(("tcp(", "unix(")) or "@tcp(" in text or "@unix(" in text
 
 
 def _without_wrapper(scheme: str) -> str:

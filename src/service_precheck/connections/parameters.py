@@ -5,16 +5,18 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.secret_names import password_start
+from service_precheck.core.secrets import Password
 
-from .connection import Remedy, Unknown, Unsupported
+from .connection import Connection, Remedy, Unknown, Unsupported
 from .demands import is_about_security
+from .kinds import Kind
 
 
 class Parameters(dict[str, str]):
     """The values that nobody has taken yet, by their `normalised` names. The last one counts.
 
-    A reader removes each parameter that it understands. What remains is `unknown`, and the gate
-    refuses to log in if that may demand security.
+    A reader removes each parameter that it understands. `finish` calls the rest unknown, and the
+    gate refuses to log in if that may demand security.
     """
 
     def __init__(
@@ -46,8 +48,17 @@ class Parameters(dict[str, str]):
                 self.reject(problem, "keep one of them")
                 return
 
-    def unknown(self, harmless: Collection[str] = ()) -> tuple[Unknown, ...]:
-        """Return the parameters that remain, except the `harmless` ones."""
+    def reject_driver(self, kind: Kind, product: str, advice: str) -> None:
+        """Reject a scheme like `amqp+ssl`, for a service whose URLs name no driver."""
+        if kind.driver:
+            self.reject(f"the gate does not know this variant of {product}", advice)
+
+    def take_password(self, default: Password) -> Password:
+        """Remove the parameter `password`. Even an empty one replaces the `default`."""
+        return Password(self.pop("password")) if "password" in self else default
+
+    def finish(self, connection: Connection, harmless: Collection[str] = ()) -> Connection:
+        """Return a connection with the rejected settings, and the parameters that remain."""
         remaining = self.keys() - map(self._normalised, harmless)
         found: dict[str, Unknown] = {}
         follows_password = False
@@ -57,7 +68,7 @@ class Parameters(dict[str, str]):
                 is_word = name.replace("-", "_").isidentifier()
                 found[key] = Unknown(name, self[key], follows_password or not is_word)
             follows_password |= password_start(f"{name}={value}") > 0
-        return tuple(found.values())
+        return connection._replace(unsupported=self.unsupported, unknown=tuple(found.values()))
 
 
 def listed(parameters: Iterable[Unknown]) -> str:

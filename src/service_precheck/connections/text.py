@@ -87,6 +87,8 @@ class Text:
 
 def strictly_decoded(text: str) -> str:
     """Return a string without its percent-encoding. Raises UsageError if that is not valid."""
+    if "%" not in text:
+        return text
     if re.search("%(?![0-9A-Fa-f]{2})", text):
         message = "a % is not followed by two hexadecimal digits"
         raise invalid(message, "encode a percent sign as %25", part=text)

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import errno
 import re
-import shlex
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from enum import Enum, auto
@@ -38,6 +37,8 @@ class ErrorKind(Enum):
     OTHER = auto()
     # The credentials are missing, or do not fit together.
     CREDENTIALS = auto()
+    # The hosts or their ports cannot be read, or do not fit the scheme.
+    HOST = auto()
     # No value of a variable can correct the error, so `#on-timeout=start` does not skip it.
     OWN_TEXT = auto()
     PATH_WITHOUT_SCHEME = auto()
@@ -119,12 +120,16 @@ def invalid(
 
 
 @contextmanager
-def in_member(text: str) -> Iterator[None]:
-    """Record in which target of a group the errors in this block are."""
+def labelled(*, member: str = "", kind: ErrorKind | None = None) -> Iterator[None]:
+    """Give the errors in this block the text of their target, or a kind."""
     try:
         yield
     except UsageError as error:
-        raise UsageError(*(found._replace(member=text) for found in error.errors)) from None
+        errors = (
+            found._replace(member=member or found.member, kind=kind or found.kind)
+            for found in error.errors
+        )
+        raise UsageError(*errors) from None
 
 
 class NotReady(PrecheckError):
@@ -168,6 +173,8 @@ def origin(error: BaseException, code: object = None) -> str:
 
 def suggestion(*arguments: str) -> str:
     """Return the advice to write these arguments, in quotes if a shell would change them."""
+    import shlex  # noqa: PLC0415 only advice needs it
+
     words = (
         word if re.fullmatch(_PLAIN_WORD, word, re.ASCII) else shlex.quote(word)
         for word in arguments

@@ -48,6 +48,16 @@ def is_secret(name: str) -> bool:
     return words != "_pwd" and bool(re.search(_SURE_ENDING, words))
 
 
+def is_secret_value(name: str, value: str) -> bool:
+    """Return True if a variable has a secret's name, or contains a URL with a password."""
+    userinfos = (url.rpartition("@")[0] for url in value.split("://")[1:])
+    if password_start(value) or any(":" in text.partition("/")[0] for text in userinfos):
+        return True
+    folder, slash, _ = value[1:].partition("/")
+    is_path = value.startswith("/") and bool(slash) and folder.isalpha() and folder.islower()
+    return bool(value) and not is_path and is_secret(name)
+
+
 def is_probably_secret(name: str) -> bool:
     """Return True if a name contains a secret's label, and its end does not speak against it."""
     if re.search(_POINTER_ENDING, name.lower()):

@@ -13,6 +13,7 @@ from service_precheck.catalogue.rows import KnownService
 from service_precheck.connections import reader
 from service_precheck.connections.connection import Connection
 from service_precheck.connections.demands import Tls
+from service_precheck.connections.formats.credentials import is_cut_password
 from service_precheck.connections.hosts import read_host
 from service_precheck.connections.kinds import Format, kind_of
 from service_precheck.connections.text import Text
@@ -91,8 +92,13 @@ def _in_urls(text: str) -> list[Address]:
 def _leading_url(text: str) -> str:
     """Return the URL at the start of a text, without the punctuation of a list around it."""
     url, *rest = re.split(r'[\s"]', text, maxsplit=1)
+    authority = re.split("[/?;]", url.partition("://")[2])[0]
     if re.match(_JDBC_WITHOUT_USERINFO, url):
         url = url.partition("?")[0]
+    elif text.count("@") == 1 and "@" not in url and is_cut_password(authority):
+        # The password contains a space or a quote, as in `redis://app:ab cd@cache`.
+        start, at, end = text.partition("@")
+        url = start + at + re.split(r'[\s"]', end, maxsplit=1)[0]
     elif rest and "@" in rest[0]:
         # In `redis://app:12 34@cache`, the first word ends in the middle of the password.
         raise Skip(UNREADABLE)

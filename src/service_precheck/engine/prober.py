@@ -8,7 +8,7 @@ runs in the thread of their loop. `session` is the side of the probing threads.
 from __future__ import annotations
 
 import math
-import random
+import os
 from collections.abc import Callable, Iterator
 from functools import partial
 from heapq import heappop, heappush
@@ -49,8 +49,10 @@ _SET_UP_CAUSES = (
     *(Cause.PROTOCOL, Cause.TLS_PLAINTEXT, Cause.STARTING),
 )
 
-# The shared generator of `random` belongs to the application, which may have seeded it.
-_draw = random.SystemRandom().random
+
+def _draw() -> float:
+    """Return a random number in [0, 1). The application may have seeded that of `random`."""
+    return int.from_bytes(os.urandom(4)) / 2**32
 
 
 class Prober:

@@ -4,7 +4,6 @@ The parser works without them, so `lint` and `why` can read every target on ever
 """
 
 import os
-import shlex
 import sys
 from collections.abc import Iterable
 from enum import Enum, auto
@@ -102,6 +101,8 @@ def _install_command(*names: str) -> str:
         words = ["uv", "pip", "install", *names, "--python", sys.prefix]
     else:
         words = ["pip", "install", *names]
+    import shlex  # noqa: PLC0415 only advice needs it
+
     return shlex.join(words)
 
 

@@ -48,7 +48,7 @@ def parse_all(
     See `Target.unusable`. With `in_annotation`, no target may run a program. The target `auto`
     stays as it is, until the caller passes the result to `probe_steps.auto.expand`.
     """
-    builder = Builder(Variables(environment or {}), probed, allows_skipping)
+    builder = Builder(Variables(environment or {}), probed=probed, allows_skipping=allows_skipping)
     members: list[Node] = []
     errors: list[InvalidInput] = []
     for text, place in texts:

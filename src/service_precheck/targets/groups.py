@@ -17,6 +17,7 @@ T = TypeVar("T")
 AUTO = "auto"
 GROUP_OPTIONS = (NAME, TIMEOUT, ON_TIMEOUT, *OUTERMOST)
 _OPTIONS = {option.name: option for option in GROUP_OPTIONS}
+GROUP_OPTION_NAMES = _OPTIONS.keys()
 
 
 class GroupKind(StrEnum):

@@ -1,12 +1,18 @@
-"""Find the end of the credentials in a URL. No other module cuts a URL at an `@`.
+"""Find the end of the credentials in a URL, and so the start of its hosts.
 
-RFC 3986 ends them at the last `@` before the first `/` or `?`. But people paste passwords without
-encoding them, and base64 contains slashes. Two rules deal with that:
+RFC 3986 ends the credentials at the last `@` before the first `/` or `?`. But people paste
+passwords without encoding them, and base64 contains slashes. So if a further `@` follows, there is
+a second reading, in which the password runs on to that `@`. The wrong reading would send a part of
+the password to the log and to DNS. We choose one only if the other is implausible:
 
-1. If a database's URL has one `@`, and no port follows its first colon, the password is everything
-   up to the `@`. The standard has no valid reading for `app:ab/cd@db`, and SQLAlchemy reads it so.
-2. If a port does follow, as in `app:12/cd@db`, both readings are possible. Such a URL is an error,
-   because the wrong reading would send a part of the password to the log and to DNS.
+| the text after `://` | the standard's reading | the second reading | result |
+|---|---|---|---|
+| `app:ab/cd@db` | has the port `ab` | is SQLAlchemy's | the second reading |
+| `db:5432/shop?user=a@b` | has the `@` in a usual place | | the standard's |
+| `app:12/cd@db` | has the `@` in a database | | an error |
+| `db:/shop?user=a@b` | has no valid port | has parameters in the password | an error |
+
+Only the URLs of databases can have the second reading.
 """
 
 import re
@@ -33,75 +39,66 @@ def hosts_start(url: str, kind: Kind) -> int:
     """Return the position of the hosts in the text after `://`. Raises UsageError if in doubt."""
     if "@" not in url:
         return 0
-    ends = "/?;" if kind.format is Format.SQL_SERVER else "/?"
-    authority = re.split(f"[{ends}]", url, maxsplit=1)[0]
-    start = authority.rfind("@") + 1
-    tail = url.removeprefix(authority)
+    ends = "[/?;]" if kind.format is Format.SQL_SERVER else "[/?]"
+    authority = re.split(ends, url, maxsplit=1)[0]
+    start, tail = authority.rfind("@") + 1, url.removeprefix(authority)
     if "@" not in tail:
         return start
-    if _is_database(kind) and url.count("@") == 1 and _ends_inside_password(authority):
-        userinfo = url.partition("@")[0]
-        # In `db:$PORT/shop?password=a@b`, the new host would be a part of the real password.
-        if not password_start(userinfo):
-            return len(userinfo) + 1
-    if _may_end_later(authority, tail, kind):
-        raise UsageError(UNENCODED)
-    if _is_for_sqlalchemy(kind) and _start_for_sqlalchemy(url) != start:
+    if _is_database(kind) and url.count("@") == 1 and is_cut_password(authority):
+        password = url.partition("@")[0].partition(":")[2]
+        if not _has_parameters(password):
+            return url.index("@") + 1
+    is_plausible = _has_valid_ports(authority[start:]) and _is_usual(authority, tail, kind)
+    if not is_plausible or (_is_for_sqlalchemy(kind) and _start_for_sqlalchemy(url) != start):
         raise UsageError(UNENCODED)
     return start
+
+
+def is_cut_password(authority: str) -> bool:
+    """Return True for `app:ab`, but not for `db:5432`, `a:1,b` or `[::1]`."""
+    return bool(re.match(r"[^:\[]*:(?!\d{1,5}(?:,|\Z))", authority))
+
+
+def _has_parameters(password: str) -> bool:
+    """Return True for `/shop?user=a`, which rather follows a port that is empty or mistyped."""
+    return bool(re.search(r"(?:^\?|/[^/?]*+\?).*=", password) or password_start(password))
+
+
+def _has_valid_ports(hosts: str) -> bool:
+    # MySQL's driver for Java and Oracle's describe a host in parentheses.
+    ports = (host.rpartition("]")[2].partition(":") for host in hosts.split(","))
+    return "(" in hosts or all(port.isdecimal() for _, colon, port in ports if colon)
+
+
+def _is_usual(authority: str, tail: str, kind: Kind) -> bool:
+    """Return True if each `@` after the hosts is in a place where such URLs often have one."""
+    path, _, query = tail.partition("?")
+    if kind.format is Format.SQL_SERVER:
+        # The names of its properties may contain spaces.
+        return "@" not in tail.partition("=")[0]
+    if ":" not in authority:
+        # There is no password to cut, except that Redis' needs no colon: `redis://ab?cd@cache`.
+        return kind.service != "redis" or _is_in_values(query)
+    has_password = ":" in authority.rpartition("@")[0]
+    if _is_database(kind) or (kind.format is Format.JDBC and has_password):
+        # `app:12?a=b@db/shop` has its path after the @.
+        is_before_path = not path and re.match(r"(?!password=)[^&/@]*@[^&]*/", query)
+        return "@" not in path and _is_in_values(query) and not is_before_path
+    if kind.scheme in ("s3", "s3s") and ".amazonaws." not in authority.lower():
+        # The name of an object may contain an @, but not that of a bucket.
+        return "@" not in tail.lstrip("/").partition("/")[0]
+    # Any other path may contain an @, as in `/@scope/name`.
+    return "@" not in query.partition("=")[0]
+
+
+def _is_in_values(query: str) -> bool:
+    """Return True if each `@` follows the name of a parameter and a `=`."""
+    return all(re.match(r"[^\W\d][\w.-]*=", pair) for pair in query.split("&") if "@" in pair)
 
 
 def _is_database(kind: Kind) -> bool:
     """Return True if a URL is for a driver that takes the credentials before the host."""
     return not kind.prefix.startswith("jdbc:") and bool(kind.service or is_dialect(kind.scheme))
-
-
-def _ends_inside_password(authority: str) -> bool:
-    """Return True if the first colon is not followed by a port, and is not in an IPv6 address."""
-    return bool(re.match(r"[^:\[]*:(?!\d{1,5}(?:,|\Z))", authority))
-
-
-def _may_end_later(authority: str, tail: str, kind: Kind) -> bool:
-    """Return True if an `@` in the `tail` may end a password that starts in the authority."""
-    hosts = authority.rpartition("@")[2]
-    path, _, query = tail.partition("?")
-    if kind.format is Format.SQL_SERVER and ";" in tail:
-        # Its properties may contain any text.
-        return False
-    if any(map(_has_invalid_port, hosts.split(","))) and "(" not in hosts:
-        return True
-    if _is_database(kind):
-        # Redis' URLs may have a password without a colon, as in `redis://ab?cd@cache`.
-        may_have_password = ":" in authority or kind.service == "redis"
-        if may_have_password and any(map(_is_rest_of_password, query.split("&"))):
-            return True
-        return ":" in authority and ("@" in path or (not path and _has_path_after_at(query)))
-    if ":" not in authority:
-        return False
-    if kind.scheme in ("s3", "s3s") and ".amazonaws." not in hosts.lower():
-        # The name of an object may contain an @, but not that of a bucket.
-        return "@" in tail.lstrip("/").partition("/")[0]
-    is_after_password = ":" in authority.removesuffix(hosts)
-    if kind.format is Format.JDBC and is_after_password and "@" in path:
-        return True
-    return "@" in query.partition("=")[0]
-
-
-def _has_invalid_port(host: str) -> bool:
-    _, colon, port = host.rpartition("]")[2].partition(":")
-    return bool(colon) and not port.isdecimal()
-
-
-def _is_rest_of_password(parameter: str) -> bool:
-    """The name of a real parameter is a word."""
-    name = parameter.partition("=")[0]
-    return "@" in parameter and not name.replace("-", "_").replace(".", "_").isidentifier()
-
-
-def _has_path_after_at(query: str) -> bool:
-    """Return True for the query in `app:12?a=b@db/shop`."""
-    before, _, after = query.partition("&")[0].partition("@")
-    return "/" in after and "/" not in before and not before.startswith("password=")
 
 
 def _is_for_sqlalchemy(kind: Kind) -> bool:

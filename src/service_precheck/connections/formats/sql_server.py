@@ -7,7 +7,7 @@ import re
 
 from service_precheck.connections.kinds import Kind
 from service_precheck.connections.text import Text
-from service_precheck.core.errors import invalid
+from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.core.secret_names import may_be_secret
 from service_precheck.core.secrets import Password
 from service_precheck.core.text import percent_decoded
@@ -24,15 +24,23 @@ _PROPERTY = re.compile(
     r";(?P<name>[\w. ]++)= *+"
     r"(?:\{(?P<braced>(?>(?:[^}]|\}\})*))\} *|(?!\{)(?P<plain>[^;]*))(?=;|$)"
 )
+_INVALID = InvalidInput(
+    "this is not a valid SQL Server URL",
+    "write jdbc:sqlserver://HOST:PORT;NAME=VALUE, with { } around a value with a ;",
+)
 
 
 def split(text: Text, kind: Kind) -> Parts:
     """Return the parts of the text after the prefix, all as parameters. Raises UsageError."""
     start = credentials.hosts_start(text.outline, kind)
     address = _ADDRESS.match(text.outline, start)
-    if not address or _PROPERTY.sub("", text.outline[address.end() :]).strip("; "):
-        advice = "write jdbc:sqlserver://HOST:PORT;NAME=VALUE, with { } around a value with a ;"
-        raise invalid("this is not a valid SQL Server URL", advice)
+    if not address:
+        raise UsageError(_INVALID)
+    properties = text[address.end() :]
+    is_valid = not _PROPERTY.sub("", properties.outline).strip("; ")
+    if not is_valid and "@" in properties:
+        # The host may be a user, and the properties its password.
+        raise UsageError(_INVALID)
     user, password = text[: max(start - 1, 0)].cut(":")
     fields = {
         "user": user,
@@ -44,13 +52,13 @@ def split(text: Text, kind: Kind) -> Parts:
     query = url.parameters(text.group(address, "query").replace("+", " "), percent_decoded)
     parameters = [(name, value.decoded()) for name, value in fields.items() if value]
     parameters += (pair for pair in query if pair[1])
-    properties = text[address.end() :]
     parameters += (_property(properties, found) for found in _PROPERTY.finditer(properties.outline))
     is_url = kind.prefix == "sqlserver://" and not properties
     return Parts(
         kind._replace(driver="go" if is_url else ""),
         password=Password(password.decoded()),
         parameters=tuple(parameters),
+        problems=() if is_valid else (_INVALID,),
     )
 
 

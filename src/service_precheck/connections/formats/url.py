@@ -35,13 +35,6 @@ def cut(text: Text, kind: Kind) -> Url:
     return Url(text[: max(start - 1, 0)], hosts, address[len(hosts.outline) :], query)
 
 
-def hosts_span(url: str, kind: Kind) -> tuple[int, int]:
-    """Return the start and the end of the hosts in a whole URL. Raises UsageError as `cut` does."""
-    rest = url.split("://", 1)[-1]
-    start = len(url) - len(rest) + credentials.hosts_start(rest, kind)
-    return start, start + len(re.split("[/?;]", url[start:], maxsplit=1)[0])
-
-
 def split(text: Text, kind: Kind) -> Parts:
     """Return the parts of a driver's URL, from the text after its prefix. Raises UsageError."""
     mode = ""
@@ -83,13 +76,16 @@ def parameters(query: Text, decode: Callable[[str], str]) -> tuple[tuple[str, st
 
 
 def query_problems(query: Text, kind: Kind) -> tuple[InvalidInput, ...]:
-    """Return an error if a parameter would vanish in the value of the one before it."""
+    """Return an error if a parameter would vanish, for example in the value of another one."""
     if kind.service == "mongodb" and ";" in query:
         # PyMongo accepts it between parameters, but other drivers do not.
         advice = "write & between parameters, or %3B in a value"
         return (InvalidInput("the URL's query contains a semicolon", advice),)
-    for pair in query.outline.split("&"):
-        before, _, after = pair.partition("?")
+    for pair in query.split("&"):
+        if "=" not in pair and "=" in pair.joined():
+            advice = "write each name in the target, as in ?sslmode=env(MODE)"
+            return (InvalidInput("a variable cannot contain whole parameters", advice),)
+        before, _, after = pair.outline.partition("?")
         # A password may contain any text, and some drivers do not decode it.
         if "=" in after and not password_start(before):
             advice = "write & between parameters, or %3F in a value"

@@ -25,15 +25,14 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     mechanisms = [value for name, value in parts.parameters if name.lower() == "auth_mechanism"]
     given = Parameters([pair for pair in parts.parameters if pair[0].lower() != "auth_mechanism"])
     is_kombu = parts.kind.driver == "kombu"
-    if parts.kind.driver and not is_kombu:
-        advice = "write amqp://, or amqps:// for TLS"
-        given.reject("the gate does not know this variant of AMQP", advice)
+    if not is_kombu:
+        given.reject_driver(parts.kind, "AMQP", "write amqp://, or amqps:// for TLS")
     given.reject_contradictions()
     hosts = tuple(read_host(percent_decoded(host)) for host in parts.hosts)
     demands = _take_demands(given) if parts.kind.scheme == "amqps" else Demands()
     # Celery's documentation has `amqp://guest@localhost//`.
     has_defaults = is_kombu or parts.user == "guest"
-    return Connection(
+    connection = Connection(
         parts.kind.scheme,
         (LOCALHOST,) if is_kombu and not hosts else hosts,
         Failover.ANY,
@@ -44,9 +43,8 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         demands=demands,
         database="" if parts.database == "/" else parts.database,
         query=urlencode([("auth_mechanism", name) for name in mechanisms if name]),
-        unsupported=given.unsupported,
-        unknown=given.unknown(_HARMLESS),
     )
+    return given.finish(connection, _HARMLESS)
 
 
 def _take_demands(given: Parameters) -> Demands:

@@ -8,7 +8,6 @@ from service_precheck.connections.demands import Demands, Tls
 from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import read_host
 from service_precheck.connections.parameters import Parameters
-from service_precheck.core.secrets import Password
 
 # The names in clickhouse-connect, in clickhouse-driver, and in the driver for Java or Go.
 _CA_FILES = ("ca_cert", "ca_certs", "sslrootcert")
@@ -26,17 +25,16 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     if _take_switches(parts, given) or any(host.port in _TLS_PORTS for host in hosts):
         demands = _take_demands(given)
         hosts = tuple(host.or_port(_HTTPS_PORT) for host in hosts)
-    return Connection(
+    connection = Connection(
         "clickhouse",
         hosts,
         Failover.ANY,
         user=given.pop("user", given.pop("username", parts.user)),
-        password=Password(given.pop("password")) if "password" in given else parts.password,
+        password=given.take_password(parts.password),
         demands=demands,
         database=given.pop("database", parts.database),
-        unsupported=given.unsupported,
-        unknown=given.unknown(),
     )
+    return given.finish(connection)
 
 
 def _take_switches(parts: Parts, given: Parameters) -> bool:

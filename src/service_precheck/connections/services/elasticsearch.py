@@ -21,14 +21,12 @@ _INDEX_NOTE = (
 def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     """Return what a URL requires. Raises UsageError."""
     given = Parameters([(name, value or "true") for name, value in parts.parameters])
-    if parts.kind.driver:
-        advice = "write elasticsearch://, with #tls for TLS"
-        given.reject("the gate does not know this variant of Elasticsearch", advice)
+    given.reject_driver(parts.kind, "Elasticsearch", "write elasticsearch://, with #tls for TLS")
     if "/_" in f"/{parts.database}":
         advice = "remove the path, or use http:// to check that endpoint"
         given.reject("the gate chooses the API endpoint itself", advice)
     prefix, _, index = parts.database.rpartition("/")
-    return Connection(
+    connection = Connection(
         "elasticsearch",
         tuple(map(read_host, parts.hosts)),
         Failover.ANY,
@@ -37,7 +35,6 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         demands=Demands(Tls.VERIFIED if parts.kind.scheme.endswith("s") else Tls.UNSPECIFIED),
         database=index,
         prefix=f"/{prefix}" if prefix else "",
-        unsupported=given.unsupported,
-        unknown=given.unknown(),
         notes=(_INDEX_NOTE,) if index else (),
     )
+    return given.finish(connection)

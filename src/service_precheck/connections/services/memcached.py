@@ -13,15 +13,12 @@ _NO_LOGIN = "the gate cannot log in to memcached, so it ignores the credentials"
 def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     """Return what a URL requires. Raises UsageError."""
     given = Parameters(parts.parameters)
-    if parts.kind.driver:
-        advice = "write memcached://, with #tls for TLS"
-        given.reject("the gate does not know this variant of memcached", advice)
-    return Connection(
+    given.reject_driver(parts.kind, "memcached", "write memcached://, with #tls for TLS")
+    connection = Connection(
         "memcached",
         tuple(map(read_host, parts.hosts)),
         Failover.ANY,
         database=parts.database,
-        unsupported=given.unsupported,
-        unknown=given.unknown(),
         notes=(_NO_LOGIN,) if parts.user or parts.password else (),
     )
+    return given.finish(connection)

@@ -35,8 +35,7 @@ _HARMLESS = (
 def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     """Return what a URL requires. Raises UsageError."""
     given = Parameters(parts.parameters)
-    if parts.kind.driver:
-        given.reject("the gate does not know this variant of MongoDB", "write mongodb://")
+    given.reject_driver(parts.kind, "MongoDB", "write mongodb://")
     given.reject_contradictions()
     is_srv = parts.kind.scheme == "mongodb+srv"
     place = percent_decoded(",".join(parts.hosts))
@@ -44,7 +43,7 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     if is_srv and ":" in place:
         given.reject("mongodb+srv:// takes no port, because DNS contains it", "remove the port")
     kept = {name: given.pop(name.lower()) for name in QUERY if name.lower() in given}
-    return Connection(
+    connection = Connection(
         "mongodb",
         (LOCALHOST,) if is_socket else tuple(map(read_host, parts.hosts)),
         socket=place if is_socket else "",
@@ -55,9 +54,8 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         query=urlencode(kept, quote_via=quote, errors="surrogateescape"),
         is_srv=is_srv,
         mechanism=_take_mechanism(given),
-        unsupported=given.unsupported,
-        unknown=given.unknown(_HARMLESS),
     )
+    return given.finish(connection, _HARMLESS)
 
 
 def _take_mechanism(given: Parameters) -> str:

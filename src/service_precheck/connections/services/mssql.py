@@ -12,7 +12,6 @@ from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import NO_HOST, Host, read_host
 from service_precheck.connections.parameters import Parameters
 from service_precheck.core.errors import UsageError, invalid
-from service_precheck.core.secrets import Password
 
 _SYNONYMS = {
     **dict.fromkeys(("databasename", "initial catalog"), "database"),
@@ -46,17 +45,16 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         # Unlike those for Java, .NET and Prisma, the drivers for Go and Rails demand no TLS.
         given.setdefault("encrypt", "false")
     demands = _take_demands(given, name)
-    return Connection(
+    connection = Connection(
         "mssql+pymssql",
         (host,),
         user=given.pop("user", ""),
-        password=Password(given.pop("password")) if "password" in given else parts.password,
+        password=given.take_password(parts.password),
         demands=demands,
         database=given.pop("database", ""),
         query="encryption=require" if demands.tls >= Tls.ENCRYPTED else "",
-        unsupported=given.unsupported,
-        unknown=given.unknown(_HARMLESS),
     )
+    return given.finish(connection, _HARMLESS)
 
 
 def _take_demands(given: Parameters, host: str) -> Demands:

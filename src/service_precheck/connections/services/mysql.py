@@ -14,7 +14,6 @@ from service_precheck.connections.hosts import Host, read_host
 from service_precheck.connections.kinds import Format, Kind
 from service_precheck.connections.parameters import Parameters
 from service_precheck.core.errors import invalid
-from service_precheck.core.secrets import Password
 
 # The meaning of each value of `sslMode`, `ssl-mode` and Go's `tls`, without its hyphens.
 _TLS = {
@@ -77,20 +76,19 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     if parts.mode == "replication":
         hosts, failover = _needed_for_replication(kind, hosts, given)
     harmless = [name for name in HARMLESS if not may_demand(name, given.get(_plain(name), ""))]
-    return Connection(
+    connection = Connection(
         "mysql",
         hosts,
         failover,
         socket=socket,
         user=given.pop("user", parts.user),
-        password=Password(given.pop("password")) if "password" in given else parts.password,
+        password=given.take_password(parts.password),
         demands=_take_demands(kind, given),
         database=given.pop("dbname", parts.database),
         migration_table=given.pop("xmigrationstable", ""),
         creates_database=given.pop("createdatabaseifnotexist", "") == "true",
-        unsupported=given.unsupported,
-        unknown=given.unknown(harmless),
     )
+    return given.finish(connection, harmless)
 
 
 def _take_hosts(parts: Parts, given: Parameters, *, is_socket: bool) -> tuple[Host, ...]:

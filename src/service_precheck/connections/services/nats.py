@@ -12,23 +12,20 @@ from service_precheck.core.errors import InvalidInput, UsageError
 def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     """Return what one URL requires. Raises UsageError."""
     given = Parameters(parts.parameters)
-    if parts.kind.driver:
-        advice = "write nats://, with #tls for TLS"
-        given.reject("the gate does not know this variant of NATS", advice)
+    given.reject_driver(parts.kind, "NATS", "write nats://, with #tls for TLS")
     if not parts.hosts:
         raise UsageError(NO_HOST)
     if given or parts.database:
         advice = "write nats://HOST:PORT, and add #tls for TLS or #stream=NAME for a stream"
         given.reject("NATS has no paths or parameters", advice)
-    return Connection(
+    connection = Connection(
         "nats",
         tuple(map(read_host, parts.hosts)),
         user=parts.user,
         password=parts.password,
         database=parts.database,
-        unsupported=given.unsupported,
-        unknown=given.unknown(),
     )
+    return given.finish(connection)
 
 
 def merged(servers: Sequence[Connection]) -> Connection:

@@ -13,7 +13,6 @@ from service_precheck.connections.demands import ON
 from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import Host, read_host
 from service_precheck.connections.parameters import Parameters
-from service_precheck.core.secrets import Password
 
 _SYNONYMS = {
     **dict.fromkeys(("username", "uid"), "user"),
@@ -51,12 +50,12 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         query["dsn"] = address
         if place := _ONLY_HOST.match(address.replace(" ", "")):
             hosts = (read_host(place[1], place[2]),)
-    return Connection(
+    connection = Connection(
         "oracle+oracledb",
         hosts,
         user=given.pop("user", parts.user),
-        password=Password(given.pop("password")) if "password" in given else parts.password,
+        password=given.take_password(parts.password),
         database=sid,
         query=urlencode(query),
-        unknown=given.unknown(),
     )
+    return given.finish(connection)

@@ -13,8 +13,7 @@ from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import Host, read_host
 from service_precheck.connections.kinds import Format, Kind
 from service_precheck.connections.parameters import Parameters
-from service_precheck.core.errors import invalid
-from service_precheck.core.secrets import Password
+from service_precheck.core.errors import ErrorKind, invalid
 from service_precheck.core.text import percent_decoded
 
 from . import libpq
@@ -77,13 +76,13 @@ def read(parts: Parts, environment: Mapping[str, str]) -> Connection:
     if variables.get("PGOPTIONS") and "options" not in given:
         given["options"] = variables["PGOPTIONS"]
         notes.append("the gate follows PGOPTIONS")
-    return Connection(
+    connection = Connection(
         "postgresql",
         hosts,
         Failover.ANY,
         socket=socket,
         user=user,
-        password=Password(given.pop("password")) if "password" in given else parts.password,
+        password=given.take_password(parts.password),
         password_variable="PGPASSWORD" if uses_pgpassword else "",
         demands=demands._replace(server_name=server_name),
         database=given.pop("dbname", given.pop("database", parts.database)),
@@ -91,10 +90,9 @@ def read(parts: Parts, environment: Mapping[str, str]) -> Connection:
         session_options=given.pop("options", ""),
         search_path=_take_search_path(given),
         migration_table=given.pop("x-migrations-table", ""),
-        unsupported=given.unsupported,
-        unknown=given.unknown(HARMLESS),
         notes=tuple(notes),
     )
+    return given.finish(connection, HARMLESS)
 
 
 def _take_hosts(parts: Parts, given: Parameters) -> tuple[tuple[Host, ...], str, str]:
@@ -186,7 +184,11 @@ def _take_demands(
         problem = "the gate cannot read the key in ?sslkey=, because it is not a PEM file"
         given.reject(problem, "add #cert=PATH#key=PATH with PEM files", unless=Remedy.KEY)
     for setting in libpq.unsupported(environment, own):
-        given.unsupported += (Unsupported(cannot_honour(setting)),)
+        error = cannot_honour(setting)
+        is_variable = setting in libpq.VARIABLES.values()
+        given.unsupported += (
+            Unsupported(error._replace(kind=ErrorKind.VARIABLE) if is_variable else error),
+        )
     return demands._replace(is_inherited=is_changed and of_url.tls is Tls.UNSPECIFIED)
 
 

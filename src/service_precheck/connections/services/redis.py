@@ -41,7 +41,7 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         advice = "start the URL with rediss, or remove the parameter"
         given.reject(f"?{names[0]}= needs TLS", advice)
     user, password = given.take("username"), Password(given.take("password"))
-    return found._replace(
+    connection = found._replace(
         scheme="rediss" if uses_tls else "redis",
         user=parts.user or user,
         password=parts.password or password,
@@ -49,11 +49,9 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         database=given.take("db") or found.database.strip("/"),
         sentinel_user=given.take("sentinel_username"),
         sentinel_password=Password(given.take("sentinel_password")),
-        unsupported=given.unsupported,
-        unknown=given.unknown(
-            [name for name in HARMLESS if not may_demand(name, given.get(name, ""))]
-        ),
     )
+    harmless = [name for name in HARMLESS if not may_demand(name, given.get(name, ""))]
+    return given.finish(connection, harmless)
 
 
 def _take_servers(parts: Parts, given: Parameters) -> Connection:

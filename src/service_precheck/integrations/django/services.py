@@ -137,7 +137,8 @@ def _redis(
     parts: Parts, options: Mapping[str, Any], sentinels: tuple[Host, ...] = ()
 ) -> Connection:
     """Merge a URL with the arguments for redis-py. As there, the URL takes precedence."""
-    in_url = {name: value for name, value in parts.parameters if value}
+    # The first value of a parameter counts.
+    in_url = {name: value for name, value in reversed(parts.parameters) if value}
     given = {**options, **in_url}
     if opaque := [key for key in REDIS_OPAQUE if given.get(key)]:
         raise Unsupported(f"the probe for Redis does not support {opaque[0]}")

@@ -245,13 +245,6 @@ SCHEMES = (
         objects=(TABLE, COLUMN, EXTENSION, QUERY),
         options=OPTIONS,
         needs_login=(*NEED_LOGIN, CHANNEL_BINDING),
-        query=(
-            *("host", "hostaddr", "port", "dbname", "database"),
-            *("target_session_attrs", "targetServerType", "currentSchema", "schema", "search_path"),
-            *("ssl", "sslmode", "sslMode", "sslaccept", "sslfactory"),
-            *("sslrootcert", "sslcert", "sslkey", "channel_binding", "channelBinding"),
-            *("require_auth", "gssencmode", "ssl_min_protocol_version", "x-migrations-table"),
-        ),
         port=default_port("postgresql"),
         databases=True,
         token_as_user=False,

@@ -245,10 +245,6 @@ _REDIS = Scheme(
     ),
     gone=(*NOBODY, Cause.MISSING_OBJECT),
     objects=(KEY,),
-    query=(
-        *("db", "virtual_host", "master_name", "sentinel_service_name"),
-        *("ssl_cert_reqs", "ssl_check_hostname", "ssl_ca_certs", "ssl_certfile", "ssl_keyfile"),
-    ),
     options=OPTIONS,
     port=default_port("redis"),
     databases=True,

@@ -3,8 +3,10 @@
 | module | what it builds |
 |---|---|
 | `tree` | groups; start to read here |
+| `group_rules` | nothing; it checks the members of groups |
 | `single` | one target, from its address and its options |
 | `variables` | a text with the values in it |
+| `secrets` | nothing; it rejects a secret variable in a place that the output shows |
 | `options` | the typed values of options |
 | `connections` | the targets that require the same as a `Connection` |
 | `demands` | the options that honour its security demands |

@@ -3,17 +3,18 @@
 The user's own options always replace those that follow from the connection.
 """
 
+import re
 from collections.abc import Iterator
 
 from service_precheck.connections.connection import Connection, Failover, Remedy
 from service_precheck.connections.hosts import NO_HOST, Host
 from service_precheck.connections.parameters import listed
-from service_precheck.core.errors import UsageError, invalid
+from service_precheck.core.errors import ErrorKind, UsageError, invalid, labelled
 from service_precheck.core.secret_names import password_start
 from service_precheck.core.secrets import Secrets
 from service_precheck.net.addresses import is_address, one_spelling
 from service_precheck.targets.advice import misplaced
-from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node
+from service_precheck.targets.groups import GROUP_OPTION_NAMES, Group, GroupKind, Node
 from service_precheck.targets.options.security import (
     AWS_IAM,
     CA,
@@ -40,7 +41,6 @@ _REMEDIES = {
     Remedy.TLS: (TLS,),
     Remedy.USER: (USER,),
 }
-_OF_GROUPS = frozenset(option.name for option in GROUP_OPTIONS)
 
 
 def targets_for(connection: Connection, written: Target) -> Node:
@@ -52,6 +52,11 @@ def targets_for(connection: Connection, written: Target) -> Node:
     if errors := list(demands.errors(connection, written.scheme)):
         raise UsageError(*errors)
     target = _with_settings(connection, _with_address(connection, written))
+    with labelled(kind=ErrorKind.HOST):
+        return _for_each_host(connection, target)
+
+
+def _for_each_host(connection: Connection, target: Target) -> Node:
     hosts = connection.hosts
     if len(hosts) < 2 or connection.failover is Failover.CLUSTER:
         return _at(hosts, target)
@@ -67,8 +72,8 @@ def targets_for(connection: Connection, written: Target) -> Node:
 
 def divided(given: Given) -> tuple[Given, Given]:
     """Return the options that belong to a whole group, and those for each of its members."""
-    of_group = tuple(pair for pair in given if pair[0] in _OF_GROUPS)
-    return of_group, tuple(pair for pair in given if pair[0] not in _OF_GROUPS)
+    of_group = tuple(pair for pair in given if pair[0] in GROUP_OPTION_NAMES)
+    return of_group, tuple(pair for pair in given if pair[0] not in GROUP_OPTION_NAMES)
 
 
 def _reject_unsupported(connection: Connection, written: Target) -> None:
@@ -80,7 +85,12 @@ def _reject_unsupported(connection: Connection, written: Target) -> None:
 
 def _with_address(connection: Connection, target: Target) -> Target:
     """Return the target with the credentials, the path and the query."""
-    scheme, path = target.scheme, connection.path or "/" + quoted(connection.database, b"/?@ $")
+    scheme, path = target.scheme, connection.path or "/"
+    if re.search(r"\?\w+=", connection.database):
+        advice = "write the ? and each name in the target, as in /env(NAME)?sslmode=env(MODE)"
+        raise invalid("the name of the database contains a parameter", advice)
+    if connection.database:
+        path += quoted(connection.database, b"/?@ $")
     if scheme.form in (Form.NAME, Form.HOST_PORT):
         if connection.user or connection.password:
             raise invalid(f"{scheme.name}:// does not take credentials", part="@")

@@ -1,4 +1,16 @@
-"""Turn the security demands of a connection into the options of a target."""
+"""Turn the security demands of a connection into the options of a target.
+
+The user's own options outrank the connection. The first row that applies decides on TLS:
+
+| the user has written | the mode of TLS |
+|---|---|
+| `#tls=off`, `#tls=prefer`, `#tls=false` or `#unix-socket=` | only what the option says |
+| `#insecure` | `ENCRYPTED` |
+| `#tls`, `#tls=require` or `#server-name=` | `VERIFIED` |
+| `#insecure=false`, `#verify-ca=false` or `#aws-iam` | `VERIFIED`, if the connection has TLS |
+| `#ca=`, `#verify-ca` or `#min-days=` | `VERIFIED`, unless the URL asks for `VERIFIED_CA` |
+| none of these | that of the connection |
+"""
 
 from collections.abc import Iterator
 
@@ -26,34 +38,43 @@ from service_precheck.targets.target import Scheme, Target
 
 
 def overridden(demands: Demands, written: Target) -> Demands:
-    """Return the demands with the mode of TLS that the user's own options choose."""
+    """Return the demands with the mode of TLS that applies beside the user's own options."""
     if not written.scheme.has(INSECURE):
         return demands
-    if demands.is_inherited and any(map(written.has, (CA, CERT, ALPN, MIN_DAYS))):
-        # These imply `#tls=require`, which a variable must not weaken.
-        demands = demands._replace(tls=Tls.VERIFIED)
-    return demands._replace(tls=_mode(demands, written))
+    tls = _chosen_mode(written)
+    if tls is None:
+        tls = Tls.VERIFIED if _is_made_stricter(demands, written) else demands.tls
+    if tls is Tls.VERIFIED_CA and not (written[CA] or demands.ca):
+        # Anybody can get a certificate for some name from a public authority.
+        tls = Tls.VERIFIED
+    return demands._replace(tls=tls)
 
 
-def _mode(demands: Demands, written: Target) -> Tls:
-    # Depending on the scheme, `#tls` is a flag or a mode.
-    requires_tls = written.has(TLS) and (written[TLS] is True or written[STARTTLS] == "require")
-    if (written.has(TLS) and not requires_tls) or written.has(UNIX_SOCKET):
+def _chosen_mode(written: Target) -> Tls | None:
+    """Return the mode from the first three rows of the table, or None."""
+    # Depending on the scheme, `#tls` is a flag or a word.
+    switch = dict(written.given).get(TLS.name)
+    if switch in (False, "off", "prefer") or written.has(UNIX_SOCKET):
         return Tls.UNSPECIFIED
-    if written.is_set(INSECURE):
+    if written[INSECURE]:
         return Tls.ENCRYPTED
-    if requires_tls or written.has(SERVER_NAME):
-        return Tls.VERIFIED
-    # `#insecure=false` and `#aws-iam` make TLS stricter, but do not turn it on here.
-    has_tls = demands.tls > Tls.OFF
-    if has_tls and (written.has(INSECURE) or written.is_set(AWS_IAM)):
-        return Tls.VERIFIED
-    if demands.tls is Tls.VERIFIED_CA:
-        return Tls.VERIFIED_CA if written[CA] or demands.ca else Tls.VERIFIED
-    checks_chain = written.has(VERIFY_CA) if has_tls else written.is_set(VERIFY_CA)
-    if checks_chain or written.has(CA) or written.has(MIN_DAYS):
-        return Tls.VERIFIED
-    return demands.tls
+    return Tls.VERIFIED if switch or written.has(SERVER_NAME) else None
+
+
+def _is_made_stricter(demands: Demands, written: Target) -> bool:
+    """Return True if the next two rows of the table lead to `VERIFIED`."""
+    forbids_less = (INSECURE.name, False) in written.given or (
+        VERIFY_CA.name,
+        False,
+    ) in written.given
+    if demands.tls > Tls.OFF and (forbids_less or written.is_set(AWS_IAM)):
+        return True
+    if demands.is_inherited and any(map(written.has, (CA, CERT, ALPN, MIN_DAYS))):
+        # These options imply `#tls=require`, which PGSSLMODE must not weaken.
+        return True
+    return demands.tls is not Tls.VERIFIED_CA and any(
+        map(written.is_set, (CA, VERIFY_CA, MIN_DAYS))
+    )
 
 
 def errors(connection: Connection, scheme: Scheme) -> Iterator[InvalidInput]:

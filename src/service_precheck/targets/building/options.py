@@ -23,7 +23,8 @@ from service_precheck.targets.target import (
 from service_precheck.targets.templates.template import OptionTemplate, Phrase
 from service_precheck.targets.values import FLAG
 
-from .variables import Variables, shown_secret
+from . import secrets
+from .variables import Variables
 
 
 def read_options(
@@ -70,9 +71,7 @@ def _values(
     if template.value is None and option.kind.shape != FLAG.shape:
         raise invalid("the value is missing", expected, part=part)
     for variable in template.variables:
-        # `exec:` masks the secret variables in its arguments.
-        if variables.secret(variable) and not option.secret and not variable.is_in_script:
-            raise shown_secret(variable, option.name)
+        secrets.check_in_option(variable, option, variables)
     value = variables.fill(template.value or Phrase()).joined(strictly_decoded, option.kind.escape)
     try:
         return option.read(value)

@@ -1,22 +1,23 @@
 """Find the errors in a template's own text: those that no value of a variable can correct.
 
-`lint` reports these if it cannot see a value, and `#on-timeout=start` never skips them.
+`lint` reports these if it cannot see a value, and `#on-timeout=start` never skips them. Without the
+values, we can still check the scheme, the ports, and the name and value of each option.
 """
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from service_precheck.connections.formats import url
-from service_precheck.connections.hosts import NO_HOST, checked_port
+from service_precheck.connections.hosts import checked_port
 from service_precheck.connections.kinds import Format, kind_of
-from service_precheck.connections.text import Text
 from service_precheck.core.errors import InvalidInput, UsageError
+from service_precheck.core.secret_names import password_start
 from service_precheck.targets import schemes
 from service_precheck.targets.advice import guesses, misplaced
-from service_precheck.targets.groups import GROUP_OPTIONS
-from service_precheck.targets.target import AnyOption, Form, Scheme
+from service_precheck.targets.groups import GROUP_OPTION_NAMES
+from service_precheck.targets.target import AnyOption, Scheme
 from service_precheck.targets.templates.template import (
     OptionTemplate,
     Phrase,
@@ -27,10 +28,8 @@ from service_precheck.targets.templates.template import (
 )
 
 from .options import read_options
-from .single import read_address, read_single, scheme_of
+from .single import read_single, scheme_of
 from .variables import Variables
-
-_OF_GROUPS = frozenset(option.name for option in GROUP_OPTIONS)
 
 
 def errors_in(template: Template, variables: Variables) -> list[InvalidInput]:
@@ -48,60 +47,64 @@ def errors_in(template: Template, variables: Variables) -> list[InvalidInput]:
 def own_errors(template: TargetTemplate) -> list[InvalidInput]:
     """Return the errors that a target has, whatever its variables contain."""
     unknown = Variables({}, {variable.name for variable in template.variables})
-    errors: list[InvalidInput] = []
-    scheme = None
+    address = template.address
     try:
-        scheme = _typed_scheme(template.address)
-        _check_address(template, scheme, unknown)
+        scheme = _typed_scheme(address)
     except UsageError as error:
-        errors += (found for found in error.errors if found.problem != NO_HOST.problem)
-    if errors and not scheme and kind_of(template.address.outline).format is not Format.BARE:
-        # The scheme is unknown, or a # has cut a connection string.
-        return errors
-    known = {error.part for error in errors}
-    found = _in_options(template.options, scheme, unknown)
-    return errors + [error for error in found if error.part not in known]
+        return list(error.errors)
+    errors = _in_options(template.options, scheme, unknown)
+    try:
+        if all(variable.place in (Place.USER, Place.PASSWORD) for variable in address.variables):
+            # The readers accept any text as credentials, so they can check all the rest.
+            read_single(template, unknown, {})
+            return []
+        for port in _typed_ports(address):
+            checked_port(port)
+    except UsageError as error:
+        # After `password=`, the first # may have cut the password, and the options mean nothing.
+        return (
+            list(error.errors) if password_start(address.outline) else merged(error.errors, errors)
+        )
+    return errors
+
+
+def merged(better: Sequence[InvalidInput], others: Sequence[InvalidInput]) -> list[InvalidInput]:
+    """Return the errors from two checks, with only the better one for each part of the text."""
+    known = {error.part for error in better}
+    return [*better, *(error for error in others if error.part not in known)]
+
+
+def _typed_ports(address: Phrase) -> list[str]:
+    """Return the ports without a variable, as in `env(HOST):99999`."""
+    kind = kind_of(address.outline)
+    rest = address.as_typed()[len(kind.prefix) :]
+    if kind.format not in (Format.BARE, Format.URL) or re.search(
+        "://|[=;]", rest.cut("?")[0].outline
+    ):
+        return []
+    with suppress(UsageError):
+        ports = (host.split(r"\]")[-1].cut(":")[1] for host in url.cut(rest, kind).hosts.split(","))
+        return [port.outline for port in ports if port.outline == port.joined()]
+    return []
 
 
 def _typed_scheme(address: Phrase) -> Scheme | None:
     """Return the scheme if no variable takes part in it. Raises UsageError if it is unknown."""
-    kind, start = kind_of(address.outline), address.parts[:1]
-    is_typed = any(
-        isinstance(text, Text) and text.outline.startswith(kind.prefix) for text in start
-    )
-    return scheme_of(kind, address.written) if is_typed else None
-
-
-def _check_address(template: TargetTemplate, scheme: Scheme | None, unknown: Variables) -> None:
-    """Read as much of an address as no value can change. Raises UsageError."""
-    places = {variable.place for variable in template.address.variables}
-    # The readers accept any text as credentials, and in the path of a URL.
-    places -= {Place.USER, Place.PASSWORD}
-    if scheme and scheme.form not in (Form.PATH, Form.OBJECT):
-        places.discard(Place.PATH)
-    if not places:
-        read_single(template, unknown, {})
-        return
-    address = template.address.as_typed()
     kind = kind_of(address.outline)
-    if kind.format not in (Format.BARE, Format.URL, Format.JDBC, Format.R2DBC, Format.SQL_SERVER):
-        return
-    start, end = url.hosts_span(address.outline, kind)
-    for port in re.findall(r":(\d+)(?=,|$)", address.outline[start:end]):
-        checked_port(port)
-    if scheme and places == {Place.ADDRESS} and "://" in address[:start]:
-        # Only the hosts are open. The caller ignores the error that they are missing.
-        read_address(Text.join([address[:start], address[end:]]), template.options, unknown, {})
+    is_typed = address.written.startswith(kind.prefix)
+    return scheme_of(kind, address.written) if is_typed else None
 
 
 def _in_options(
     options: tuple[OptionTemplate, ...], scheme: Scheme | None, variables: Variables
 ) -> list[InvalidInput]:
     """Return the errors in options. Without a `scheme`, any scheme may accept each of them."""
-    errors = _errors([option for option in options if option.name in _OF_GROUPS], None, variables)
+    errors = _errors(
+        [option for option in options if option.name in GROUP_OPTION_NAMES], None, variables
+    )
     by_name = defaultdict(list)
     for option in options:
-        if option.name not in _OF_GROUPS:
+        if option.name not in GROUP_OPTION_NAMES:
             by_name[option.name].append(option)
     for uses in by_name.values():
         errors += _errors_in_all_schemes(uses, scheme, variables)

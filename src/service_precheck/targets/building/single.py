@@ -16,7 +16,7 @@ from service_precheck.connections.kinds import (
 )
 from service_precheck.connections.parameters import Parameters
 from service_precheck.connections.text import Text, strictly_decoded
-from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, labelled
 from service_precheck.core.secrets import Secrets
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets import schemes
@@ -24,11 +24,12 @@ from service_precheck.targets.advice import misplaced
 from service_precheck.targets.groups import AUTO, GROUP_START, Group, GroupKind, Node
 from service_precheck.targets.target import IN_PATH, Form, Scheme, Target
 from service_precheck.targets.templates.reader import check_characters
-from service_precheck.targets.templates.template import OptionTemplate, Place, TargetTemplate
+from service_precheck.targets.templates.template import OptionTemplate, TargetTemplate
 
+from . import secrets
 from .connections import divided, reject_password_in, targets_for
 from .options import blaming_plugin, read_options
-from .variables import Variables, has_password, shown_secret
+from .variables import Variables
 
 # A variable's value that starts like this is an attempt to control the gate.
 _NOT_AN_ADDRESS = rf"{GROUP_START.pattern}|(?i:(?:\w+:)*exec(?:\+\w+)*:/)"
@@ -52,9 +53,9 @@ def read_single(
     _check_values(template, address.outline, variables)
     try:
         if brokers := reader.brokers_in(address):
-            nodes = [read_address(url, template.options, variables, {}) for url in brokers]
+            nodes = [_read(url, template.options, variables, {}) for url in brokers]
             return group_of(GroupKind.ANY, nodes)
-        return read_address(address, template.options, variables, environment)
+        return _read(address, template.options, variables, environment)
     except UsageError as error:
         if not template.address.variables:
             raise
@@ -75,16 +76,11 @@ def group_of(kind: GroupKind, nodes: Sequence[Node]) -> Group:
 
 
 def _check_values(template: TargetTemplate, address: str, variables: Variables) -> None:
-    """Reject a value that is not an address in the place of one, or a secret in a path."""
+    """Reject a value that is not an address in the place of one, and a secret that would show."""
     for variable in template.address.variables:
-        secret = variables.secret(variable)
-        if variable.place is Place.PATH and secret:
-            raise shown_secret(variable)
-        if variable.place is not Place.ADDRESS:
+        secrets.check_in_address(variable, variables)
+        if not variable.is_address:
             continue
-        # The readers find the secrets in a URL or a connection string.
-        if secret and "://" not in secret and not has_password(secret):
-            raise shown_secret(variable)
         if found := re.match(_NOT_AN_ADDRESS, address):
             what = "a group or a negation" if found[0].endswith("(") else "a program"
             raise UsageError(
@@ -99,13 +95,12 @@ def _check_values(template: TargetTemplate, address: str, variables: Variables) 
         check_characters(address)
 
 
-def read_address(
+def _read(
     address: Text,
     options: Sequence[OptionTemplate],
     variables: Variables,
     environment: Mapping[str, str],
 ) -> Node:
-    """Like `read_single`, for an address that has its values."""
     kind = kind_of(address.outline)
     if is_sqlite(address.outline) and not any(name in ("table", "query") for _, name, _ in options):
         # Each framework spells the path in its own way, and only these options need it.
@@ -117,7 +112,9 @@ def read_address(
         if scheme and scheme.form in (Form.PATH, Form.OBJECT):
             path = _path(address[len(kind.prefix) :], scheme)
             return _written(scheme, options, variables).replace(path=path)
-        return for_connection(reader.read(address, environment), options, variables)
+        with labelled(kind=ErrorKind.HOST):
+            connection = reader.read(address, environment)
+        return for_connection(connection, options, variables)
     except UsageError as error:
         from service_precheck.targets.advice import guesses  # noqa: PLC0415 only for errors
 
@@ -142,9 +139,9 @@ def for_connection(
 
 def _written(scheme: Scheme, options: Sequence[OptionTemplate], variables: Variables) -> Target:
     """Return a target with only its options, and the secrets in them."""
-    with Secrets() as secrets:
+    with Secrets() as found:
         given = read_options(options, scheme, variables)
-    return Target(scheme, given=given, secrets=tuple(secrets.values))
+    return Target(scheme, given=given, secrets=tuple(found.values))
 
 
 def scheme_of(kind: Kind, address: str) -> Scheme | None:
@@ -176,8 +173,7 @@ def _sqlite(address: Text) -> Connection:
     """Return a connection without a file. Raises UsageError if an option is in the query."""
     parameters = Parameters(url.parameters(address.cut("?")[1], percent_decoded))
     connection = Connection("sqlite", ())
-    unknown = parameters.unknown()
-    misplaced.reject_in_connection(connection._replace(unknown=unknown), _load("sqlite"))
+    misplaced.reject_in_connection(parameters.finish(connection), _load("sqlite"))
     return connection
 
 

@@ -1,16 +1,12 @@
 """Build the tree of a template: its groups, and each of its targets."""
 
 import re
-from collections.abc import Iterable, Mapping
-from typing import NamedTuple
+from collections.abc import Mapping
 
 from service_precheck.connections.connection import Connection
-from service_precheck.core.errors import UsageError, in_member, invalid
-from service_precheck.net.addresses import one_spelling
+from service_precheck.core.errors import UsageError, invalid, labelled
 from service_precheck.targets.groups import Group, GroupKind, Node, map_leaves
-from service_precheck.targets.options.readiness import ABSENT
-from service_precheck.targets.options.security import PASSWORD_ENV, PASSWORD_FILE, USER
-from service_precheck.targets.target import COMMON, ON_TIMEOUT, OUTERMOST, SUCCESSES, Target
+from service_precheck.targets.target import ON_TIMEOUT, Target
 from service_precheck.targets.templates.template import (
     GroupTemplate,
     Phrase,
@@ -19,13 +15,14 @@ from service_precheck.targets.templates.template import (
     option_templates,
 )
 
+from . import group_rules, secrets
 from .checks import check_for_probing, checked
 from .options import read_options
 from .single import for_connection, read_single
-from .variables import Variables, shown_secret
+from .variables import Variables
 
 
-class Builder(NamedTuple):
+class Builder:
     """Builds trees with these variables. Its methods raise UsageError.
 
     probed: True if the targets will be probed. The variables with their passwords must then be
@@ -33,9 +30,12 @@ class Builder(NamedTuple):
     allows_skipping: True if a missing or unusable value is not an error under `#on-timeout=start`.
     """
 
-    variables: Variables
-    probed: bool
-    allows_skipping: bool = False
+    def __init__(
+        self, variables: Variables, *, probed: bool, allows_skipping: bool = False
+    ) -> None:
+        self.variables = variables
+        self.probed = probed
+        self.allows_skipping = allows_skipping
 
     def build(self, template: Template, *, negated: bool = False, may_skip: bool = False) -> Node:
         """Return the target or the group. The flags describe the groups around it.
@@ -45,11 +45,11 @@ class Builder(NamedTuple):
         """
         if isinstance(template, GroupTemplate):
             return self._group(template, negated=negated, may_skip=may_skip)
-        with in_member(template.written):
+        with labelled(member=template.written):
             node = self._target(template, may_skip=may_skip)
-        if negated and can_be_gone(node):
+        if negated and group_rules.can_be_gone(node):
             # A driver's URL with several hosts is a group.
-            return map_leaves(node, lambda target: _negated(target, template.written))
+            return map_leaves(node, lambda target: group_rules.negated(target, template.written))
         return node
 
     def from_connection(self, connection: Connection, options: Mapping[str, str | None]) -> Node:
@@ -76,13 +76,18 @@ class Builder(NamedTuple):
         try:
             return self._checked(read_single(template, self.variables, environment), template)
         except UsageError as error:
-            rejection = error
+            return self._skipped(template, error, may_skip=may_skip)
+
+    def _skipped(
+        self, template: TargetTemplate, rejection: UsageError, *, may_skip: bool
+    ) -> Target:
+        """Return the target that replaces one with an unusable value, or raise its errors."""
         from . import unusable  # noqa: PLC0415 valid targets do not need it
 
         unusable.reject_own_errors(template, rejection)
         options = unusable.kept_options(template, self.variables) if self.allows_skipping else ()
         if not self.allows_skipping or not (may_skip or (ON_TIMEOUT.name, "start") in options):
-            raise rejection
+            raise rejection from None
         return unusable.target_for(template, rejection, options, self.variables)
 
     def _group(self, template: GroupTemplate, *, negated: bool, may_skip: bool) -> Group:
@@ -94,7 +99,7 @@ class Builder(NamedTuple):
             self.build(member, negated=negated, may_skip=may_skip) for member in template.members
         )
         group = Group(kind, self._need(template), members, given)
-        _check_group(group, template.written)
+        group_rules.check_group(group, template.written)
         return group
 
     def _need(self, template: GroupTemplate) -> int:
@@ -103,120 +108,9 @@ class Builder(NamedTuple):
         if template.kind is not GroupKind.ATLEAST:
             return {GroupKind.ALL: count, GroupKind.QUORUM: count // 2 + 1}.get(template.kind, 1)
         for variable in template.number.variables:
-            if self.variables.secret(variable):
-                raise shown_secret(variable)
+            secrets.check_in_option(variable, None, self.variables)
         number = self.variables.fill(template.number).joined()
         if not re.fullmatch("[0-9]{1,6}", number):
             advice = "write atleast(2, A, B, C)"
             raise invalid("atleast( needs a number first", advice, part=template.number.written)
         return int(number)
-
-
-def _negated(target: Target, text: str) -> Target:
-    """Return a target that must be gone, with the flag that `not(...)` implies for its scheme."""
-    scheme, flag = target.scheme, target.scheme.not_implies
-    for option in target.given_options:
-        if not option.negatable:
-            raise invalid(f"#{option.name}= does not work in not()", "remove not()", part=text)
-    objects = {option.name for option in scheme.objects}
-    count = len({(name, repr(value)) for name, value in target.given if name in objects})
-    if count > 1:
-        message = (
-            f"the target names {count} objects, so not() would be ready as soon as one is gone"
-        )
-        advice = "write one target for each object, and put them in not(any(A, B))"
-        raise invalid(message, advice, part=text)
-    if target[SUCCESSES] > 1:
-        message = "#successes has no effect in not(), which is ready once its target is gone"
-        raise invalid(message, "remove #successes", part=text)
-    if not flag or target[flag]:
-        return target
-    target = target.with_option(flag, True)
-    if errors := scheme.errors(target):
-        problem = f"not() implies #{flag.name}, but {errors[0].problem}"
-        raise invalid(problem, "remove not(), or remove the other options", part=text)
-    return target
-
-
-def _check_group(group: Group, text: str) -> None:
-    """Reject a group whose members do not fit its kind. `text` starts with the group."""
-    count = len(group.members)
-    for name in (option.name for option in OUTERMOST):
-        if any(name in dict(member.given) for member in group.members):
-            message = f"a member of a group cannot have #{name}"
-            raise invalid(message, "write it after the outermost group", part=f"#{name}")
-    if not 1 <= group.need <= count:
-        message = f"{group.need} is out of range for a group of {count}"
-        raise invalid(message, f"use a number from 1 to {count}", part=text)
-    if group.kind == GroupKind.NOT:
-        _check_not(group.members, text)
-    if group.kind in (GroupKind.QUORUM, GroupKind.ATLEAST) and (twice := repeated(group.members)):
-        message = f"{group.kind}() contains member {twice} twice, so it would count twice"
-        advice = "name each server once, and put several of its databases in one all(...)"
-        raise invalid(message, advice, part=text)
-
-
-def _check_not(members: tuple[Node, ...], text: str) -> None:
-    member, *others = members
-    if others:
-        advice = "write not(any(A, B)) if all of them must be gone"
-        raise invalid(f"not() takes one member, not {len(members)}", advice, part=text)
-    if isinstance(member, Group) and member.kind == GroupKind.NOT:
-        raise invalid(
-            "not(not(TARGET)) means the same as TARGET", "write only the target", part=text
-        )
-    if can_be_gone(member):
-        return
-    if isinstance(member, Group):
-        reason, advice = (
-            "for some members, the gate cannot detect that they are gone",
-            "put not() around each of the other members",
-        )
-    elif member.gone:
-        reason, advice = "#absent already means that the object is gone", "remove not() or #absent"
-    else:
-        reason = f"{member.scheme.name}:// cannot detect that its target is gone"
-        advice = "use exec:// with a command that fails when it is gone"
-    raise invalid(f"not() can never be ready here: {reason}", advice, part=text)
-
-
-def repeated(members: Iterable[Node]) -> int | None:
-    """Return the number, from 1, of the first member that checks the same as an earlier one."""
-    known = set()
-    for number, subject in enumerate(map(_what_it_checks, members), 1):
-        if subject in known:
-            return number
-        known.add(subject)
-    return None
-
-
-def _what_it_checks(node: Node) -> object:
-    """Return a value that is equal for members that check the same, in any spelling."""
-    if not isinstance(node, Target):
-        return node.kind, node.need, frozenset(map(_what_it_checks, node.members))
-    if node.unusable:
-        # Nobody knows what it would check.
-        return object()
-    ignored = [option.name for option in COMMON]
-    user, path = node.user, node.path
-    if node.scheme.databases:
-        # Only the server counts, and each of its databases may have its own credentials.
-        user = path = ""
-        ignored += (USER.name, PASSWORD_FILE.name, PASSWORD_ENV.name)
-    # The values of another package's options may not be hashable, but their texts are.
-    given = [(name, repr(value)) for name, value in node.given if name not in ignored]
-    # The order matters only for the values of a repeated option.
-    given.sort(key=lambda pair: pair[0])
-    hosts = node.hosts or ((node.host, None),)
-    where = frozenset((one_spelling(host), port) for host, port in hosts)
-    return node.scheme.name, where, user, path, node.query, *given
-
-
-def can_be_gone(node: Node) -> bool:
-    """Return True if verdicts can ever prove that a target or a group is gone."""
-    if isinstance(node, Target):
-        return bool(node.gone) and not node.is_set(ABSENT)
-    if node.kind == GroupKind.NOT:
-        return True
-    staying = [member for member in node.members if not can_be_gone(member)]
-    return len(staying) < node.need

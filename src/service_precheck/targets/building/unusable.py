@@ -1,7 +1,12 @@
 """Decide whether a target or the value of its variable is to blame for an error.
 
 `#on-timeout=start` skips only the latter. A target that fails at once then takes the place of the
-real one, so the rest of its group keeps its meaning.
+real one, so the rest of its group keeps its meaning. The target is to blame in three cases:
+
+1. `own_errors` finds an error without any value.
+2. An error has the kind `OWN_TEXT`: a secret is in the wrong place, or the typed options contradict
+   each other.
+3. The variables supply only hosts or credentials, and the error is about something else.
 """
 
 import re
@@ -11,13 +16,13 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets.groups import GROUP_OPTIONS
+from service_precheck.targets.groups import GROUP_OPTION_NAMES
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import NOBODY, Form, Given, Scheme, Target
-from service_precheck.targets.templates.template import TargetTemplate
+from service_precheck.targets.templates.template import Place, TargetTemplate
 
 from .options import read_options
-from .own_errors import own_errors
+from .own_errors import merged, own_errors
 from .single import read_single
 from .variables import Variables
 
@@ -36,19 +41,25 @@ _SCHEME = Scheme("unusable", Form.OBJECT, _fail, proves="", not_proves="", examp
 
 
 def reject_own_errors(template: TargetTemplate, rejection: UsageError) -> None:
-    """Raise UsageError for the errors in a target's own text, if it has any."""
+    """Raise UsageError if the target is to blame."""
     own = own_errors(template)
-    if own or any(error.kind is ErrorKind.OWN_TEXT for error in rejection.errors):
+    errors = [error for error in rejection.errors if error.kind not in _ABOUT_VALUES]
+    if own or any(_is_in_typed_text(error, template) for error in errors):
         # With the values, the reader knew the scheme, and gave the better advice.
-        errors = [error for error in rejection.errors if error.kind not in _ABOUT_VALUES]
-        known = {error.part for error in errors}
-        raise UsageError(*errors, *(error for error in own if error.part not in known))
+        raise UsageError(*merged(errors, own)) from None
+
+
+def _is_in_typed_text(error: InvalidInput, template: TargetTemplate) -> bool:
+    if error.kind is ErrorKind.OWN_TEXT or not template.variables:
+        return True
+    is_rest_typed = template.has_variables_only_in(Place.HOST, Place.USER, Place.PASSWORD)
+    return is_rest_typed and error.kind not in (ErrorKind.HOST, ErrorKind.CREDENTIALS)
 
 
 def kept_options(template: TargetTemplate, variables: Variables) -> Given:
     """Return the options that also apply to an unusable target. Raises UsageError."""
-    names = [option.name for option in GROUP_OPTIONS]
-    return read_options([one for one in template.options if one.name in names], None, variables)
+    kept = [option for option in template.options if option.name in GROUP_OPTION_NAMES]
+    return read_options(kept, None, variables)
 
 
 def target_for(

@@ -3,7 +3,6 @@
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from service_precheck.connections.text import Text
-from service_precheck.core import secret_names
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, similar
 from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
@@ -37,7 +36,7 @@ class Variables:
         for part in phrase.parts:
             if isinstance(part, Text):
                 texts.append(part)
-            elif part.place is Place.ADDRESS:
+            elif part.is_address:
                 follows_bracket = bool(texts) and texts[-1].outline.endswith("[")
                 texts.append(self._address(part, follows_bracket=follows_bracket))
             elif part.name in self.unknown:
@@ -54,14 +53,8 @@ class Variables:
         needs_brackets = ":" in value and is_address(value) and not follows_bracket
         return Text(f"[{value}]" if needs_brackets else value)
 
-    def secret(self, variable: Variable) -> str:
-        """Return the value of a variable if it is a secret, or else ""."""
-        value = "" if variable.name in self.unknown else self.values.get(variable.name, "")
-        is_name = variable.names_secret and "://" not in value and not has_password(value)
-        return value if is_secret(variable.name, value) and not is_name else ""
-
     def _problem(self, variable: Variable) -> InvalidInput | None:
-        name, place = variable.name, variable.place
+        name = variable.name
         if name not in self.values:
             return None if variable.may_be_command else self._unset(variable)
         value = self.values[name]
@@ -69,9 +62,9 @@ class Variables:
             return None
         if reason := secret_problem(value.strip()):
             # With an empty value, most targets would check something else.
-            what = "a host or a URL" if place is Place.ADDRESS else "a value"
+            what = "a host or a URL" if variable.is_address else "a value"
             advice = f"set it to {what}, or remove it from the target"
-        elif place in (Place.ADDRESS, Place.SETTING) and value != value.strip():
+        elif (variable.is_address or variable.place is Place.SETTING) and value != value.strip():
             # The application would get the value as it is, and fail after the gate has opened.
             reason = "starts or ends with white space or a line break"
             advice = f"remove it from the value; {ECHO_ADDS_LINE_BREAK}"
@@ -86,7 +79,7 @@ class Variables:
         if near := [f"env({known})" for known in similar(name, self.values, "_")]:
             advice = f"did you mean {' or '.join(near)}?"
         # A secret or a query may contain `env(`, too. But it hardly has a name in capitals there.
-        is_doubtful = not name.isupper() and variable.place is not Place.ADDRESS
+        is_doubtful = not name.isupper() and not variable.is_address
         shown = "***" if is_doubtful else name
         if is_doubtful or variable.is_in_script:
             advice += f" (if it is not a variable, write {prefix}%28{shown}))"
@@ -113,34 +106,3 @@ class Variables:
                 advice += f"; to allow an empty password, write USER:env({name})@HOST instead"
             kind = ErrorKind.VARIABLE if name in self.values else ErrorKind.UNSET
             yield InvalidInput(problem, advice, part=f"#{option.name}=", kind=kind)
-
-
-def is_secret(name: str, value: str) -> bool:
-    """Return True if the name or the value of a variable marks it as a secret."""
-    if has_password(value):
-        return True
-    folder, slash, _ = value[1:].partition("/")
-    is_path = value.startswith("/") and bool(slash) and folder.isalpha() and folder.islower()
-    return bool(value) and not is_path and secret_names.is_secret(name)
-
-
-def has_password(value: str) -> bool:
-    """Return True if a URL or a connection string may contain a password."""
-    userinfos = (url.rpartition("@")[0] for url in value.split("://")[1:])
-    has_colon = any(":" in userinfo.partition("/")[0] for userinfo in userinfos)
-    return has_colon or secret_names.password_start(value) > 0
-
-
-def shown_secret(variable: Variable, option: str = "") -> UsageError:
-    """Return the exception for a secret in a place that the output shows, such as this option."""
-    advice = "use it only where the gate masks it, as in #header=NAME: VALUE or a password"
-    if option.endswith("-file"):
-        advice = f"write the path of a file here, or for a password #password-env={variable.name}"
-    return UsageError(
-        InvalidInput(
-            f"the variable {variable.name} looks like a secret, and the output would show it here",
-            f"{advice}; if it is not a secret, use another variable",
-            part=variable.written,
-            kind=ErrorKind.OWN_TEXT,
-        )
-    )

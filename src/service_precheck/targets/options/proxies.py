@@ -5,7 +5,7 @@ from contextlib import suppress
 from ipaddress import ip_address, ip_network
 from urllib.parse import unquote, urlsplit
 
-from service_precheck.core.errors import UsageError, invalid
+from service_precheck.core.errors import ErrorKind, UsageError, invalid
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.addresses import Proxy, is_address, is_name, plain_host
 from service_precheck.targets.target import MAX_UNMASKED_LENGTH, Option, Target
@@ -88,4 +88,6 @@ def check_variables(target: Target, environment: Mapping[str, str], tls: bool) -
         for host, port in target.hosts:
             choose(target[PROXY], environment, host, port, tls)
     except UsageError as error:
-        raise UsageError(error.errors[0]._replace(part="#proxy=")) from None
+        raise UsageError(
+            error.errors[0]._replace(part="#proxy=", kind=ErrorKind.VARIABLE)
+        ) from None

@@ -1,15 +1,12 @@
-"""Find the variables in an address or an option, and their places. This raises UsageError."""
+"""Find the variables in an address or an option. This raises UsageError."""
 
 import re
 from collections.abc import Iterator
 
-from service_precheck.connections.kinds import Format, kind_of
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
-from service_precheck.core.secret_names import is_secret, password_start
-from service_precheck.targets import schemes
-from service_precheck.targets.target import Form
 
+from .places import place_between
 from .template import REFERENCE, OptionTemplate, Phrase, Place, Variable
 
 # The spellings of other tools, such as `env("NAME")`, `ENV(NAME)`, `env:NAME` and `{env:NAME}`.
@@ -98,61 +95,10 @@ def _variable(reference: re.Match[str], place: Place) -> Variable:
 
 def _in_address(reference: re.Match[str], before: str, after: str) -> Variable:
     """Return the variable between these parts of an address's outline."""
-    place, parameter = _place(before, after), ""
-    if place is Place.PARAMETER:
-        parameter = before.partition("?")[2].rpartition("&")[2].partition("=")[0]
-    elif place is Place.SETTING:
-        parameter = re.split("[ ;,:]", before.rpartition("=")[0].rstrip())[-1]
-    if is_secret(parameter) or password_start(f"{parameter}="):
-        place = Place.PASSWORD
+    place, parameter = place_between(before, after)
     is_whole = before.endswith((":", "password=")) and after[:1] in ("", "@", "&", ";", " ")
     may_be_empty = place is Place.PASSWORD and is_whole
     return _variable(reference, place)._replace(may_be_empty=may_be_empty, parameter=parameter)
-
-
-def _place(before: str, after: str) -> Place:
-    """Return the place between these parts of an address's outline. The first rule applies."""
-    kind = kind_of(f"{before}_{after}")
-    rest = before[len(kind.prefix) :]
-    if len(before) < len(kind.prefix):
-        return Place.ADDRESS
-    if kind.format in (Format.JDBC, Format.R2DBC):
-        rest = rest.split("//", 1)[-1]
-    if kind.format is Format.URL and _has_only_path(kind.scheme):
-        return Place.PATH
-    if kind.format is Format.ORACLE and "@" in after:
-        return Place.PASSWORD if "/" in rest else Place.USER
-    if _is_in_credentials(kind.format, rest, after):
-        return Place.PASSWORD if ":" in rest else Place.USER
-    if "?" in rest and "=" not in rest.partition("?")[0]:
-        return Place.PARAMETER
-    if "=" in rest:
-        return Place.ADDRESS if _is_between_settings(kind.format, rest) else Place.SETTING
-    is_socket = rest.endswith("unix(")
-    return Place.PATH if "/" in rest.rpartition("//")[2] or is_socket else Place.ADDRESS
-
-
-def _has_only_path(name: str) -> bool:
-    scheme = schemes.built_in(name)
-    return scheme is not None and scheme.form in (Form.PATH, Form.OBJECT)
-
-
-def _is_in_credentials(form: Format, before: str, after: str) -> bool:
-    if form is Format.GO:
-        return "@tcp(" in after or "@unix(" in after
-    is_url = form in (Format.BARE, Format.URL, Format.JDBC, Format.R2DBC, Format.SQL_SERVER)
-    # In `db/shop?user=env(USER)@server` and `db;user=env(USER)@server`, the @ is ordinary text.
-    return is_url and bool(re.match("[^/?,]*@", after)) and not re.search("[?;].*=", before)
-
-
-def _is_between_settings(form: Format, before: str) -> bool:
-    """Return True if the start of a connection string ends after a whole setting."""
-    unquoted = re.sub(r"""\\.|= *(?:'(?:\\.|[^\\'])*'|"[^"]*"|\{[^}]*\})""", "_", before)
-    if re.search(r"""= *['"{]|\\$""", unquoted):
-        return False
-    if form is Format.LIBPQ:
-        return unquoted.endswith(" ") and not unquoted.rstrip().endswith("=")
-    return unquoted.rstrip().endswith("," if form is Format.DOTNET_REDIS else ";")
 
 
 def _reject_other_spellings(written: str) -> None:

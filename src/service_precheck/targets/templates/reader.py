@@ -10,7 +10,7 @@ from urllib.parse import unquote
 
 from service_precheck.connections.formats.credentials import UNENCODED
 from service_precheck.connections.kinds import SEVERAL_URLS, Format, kind_of, precedes_url
-from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, in_member, invalid
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, labelled
 from service_precheck.targets.groups import AUTO, GROUP_START, GroupKind, from_member
 from service_precheck.targets.target import MAX_TARGET_LENGTH, swallows_target
 
@@ -53,7 +53,7 @@ def check_characters(text: str) -> None:
 
 def _read_target(text: str) -> TargetTemplate:
     address, *options = text.split("#")
-    with in_member(text):
+    with labelled(member=text):
         phrase = phrases.read_address(address)
         # A connection string may end with a space, as in `host=db dbname=shop #role=primary`.
         has_settings = "=" in address and "://" not in address

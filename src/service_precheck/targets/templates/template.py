@@ -6,8 +6,6 @@ field: a `#`, `@` or `%` in a password belongs to the password. No value is ever
 group, an option or another variable.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from enum import Enum, auto
@@ -28,6 +26,7 @@ class Place(Enum):
     """Where a variable is."""
 
     ADDRESS = auto()  # env(URL), env(HOST):80, kafka://env(BROKERS), host=db env(SETTINGS)
+    HOST = auto()  # mysql://env(HOST):env(PORT)/shop, where the scheme and the path are typed
     USER = auto()  # mysql://env(USER)@db
     PASSWORD = auto()  # mysql://app:env(PASSWORD)@db, host=db password=env(PASSWORD)
     PATH = auto()  # http://api/env(TENANT), file://env(HOME)/done
@@ -42,7 +41,7 @@ class Variable(NamedTuple):
     may_be_empty: True if the target checks the same without a value, as with a whole password.
     is_in_script: True in an argument of `exec:`.
     names_secret: True in `kube://secret/env(TLS_SECRET)`, where the value is only a name.
-    parameter: the name before the `=`, for `Place.PARAMETER`.
+    parameter: the name before the `=`, for the value of a parameter or a setting.
     """
 
     name: str
@@ -52,6 +51,11 @@ class Variable(NamedTuple):
     is_in_script: bool = False
     names_secret: bool = False
     parameter: str = ""
+
+    @property
+    def is_address(self) -> bool:
+        """True if the value goes to the reader of a format, and False if it is one field."""
+        return self.place in (Place.ADDRESS, Place.HOST)
 
     @property
     def may_be_command(self) -> bool:
@@ -111,6 +115,10 @@ class TargetTemplate(NamedTuple):
         in_options = (variable for option in self.options for variable in option.variables)
         return [*self.address.variables, *in_options]
 
+    def has_variables_only_in(self, *places: Place) -> bool:
+        """Return True if the user has typed everything else."""
+        return all(variable.place in places for variable in self.variables)
+
 
 class GroupTemplate(NamedTuple):
     """A group. Only `atleast` has a `number`. `written` runs on to the end of the whole text."""
@@ -118,7 +126,7 @@ class GroupTemplate(NamedTuple):
     written: str
     kind: GroupKind
     number: Phrase
-    members: tuple[Template, ...]
+    members: tuple["Template", ...]
     options: tuple[OptionTemplate, ...]
 
 

@@ -7,19 +7,19 @@ from collections.abc import Iterator
 from functools import lru_cache
 
 from service_precheck.arguments import before_command
+from service_precheck.core.secret_names import is_secret_value
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import GATES
 from service_precheck.stack.model.containers.gates import has_gate_image
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer
 from service_precheck.stack.model.containers.secrets import revealed
-from service_precheck.targets.building.variables import is_secret
 
 # Only the variables from Secrets and unknown ones are still in a rendered manifest.
 _FLUX_VARIABLE = re.compile(r"\$\{(\w++)[^${}]*+\}")
 _URL_NAME = re.compile(r"(?i)url|uri|dsn|conn")
 # The arguments may use one long value many times.
-_is_secret = lru_cache(maxsize=1024)(is_secret)
+_is_secret = lru_cache(maxsize=1024)(is_secret_value)
 
 
 def check_passwords(container: ResolvedContainer) -> Iterator[Finding]:
@@ -79,4 +79,4 @@ def _may_be_secret(use: re.Match[str], value: str) -> bool:
         return _is_secret(name, value)
     # With a path after it, a URL is most likely that of a web service, without credentials.
     is_whole_url = bool(_URL_NAME.search(name)) and not argument.startswith(("/", ":"), use.end())
-    return is_whole_url or is_secret(name, "unknown")
+    return is_whole_url or is_secret_value(name, "unknown")

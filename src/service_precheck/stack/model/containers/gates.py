@@ -38,7 +38,6 @@ from service_precheck.targets.target import ON_TIMEOUT, OPTIONAL, TIMEOUT, Targe
 from service_precheck.targets.templates.reader import read_template
 from service_precheck.targets.templates.template import (
     REFERENCE,
-    Place,
     TargetTemplate,
     Template,
     Variable,
@@ -324,7 +323,7 @@ class _Reader:
 
 def _may_be_host(variable: Variable) -> bool:
     is_in_setting = variable.parameter.lower() in ("host", "port", "server")
-    return variable.place is Place.ADDRESS or is_in_setting
+    return variable.is_address or is_in_setting
 
 
 def _hidden_url(template: Template, variables: Variables) -> list[tuple[str, Target]]:
