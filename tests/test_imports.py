@@ -73,6 +73,15 @@ def test_auto_with_postgresql_and_redis(authority: Authority) -> None:
     assert not modules & {f"service_precheck.probe_steps.migrations.{name}" for name in unused}
 
 
+def test_a_port_compiles_no_annotations() -> None:
+    """A named tuple compiles each annotation that is a string, and the first one is expensive."""
+    script = (
+        "import sys, typing; typing.ForwardRef.__init__ = None\n"
+        "import service_precheck.cli.gate, service_precheck.protocols.tcp"
+    )
+    assert "service_precheck.targets.grammar" in loaded("-c", script, command=[sys.executable])
+
+
 def test_tls(authority: Authority) -> None:
     """A handshake with a valid certificate needs only the standard library's TLS."""
     with Server(hang, tls=TLS(authority.issue())) as server:

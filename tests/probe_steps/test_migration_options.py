@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import UsageError
+from service_precheck.probe_steps.migrations.needed import NeededMigrations
 from service_precheck.probe_steps.migrations.needs import (
     MIGRATION_TABLE,
-    NeededMigrations,
     read_needs,
 )
 from service_precheck.probe_steps.migrations.tools import TOOLS, MigrationTool

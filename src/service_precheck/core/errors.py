@@ -5,8 +5,6 @@ A `UsageError` lists all errors in the input, and ends the gate before the first
 service-precheck or in a scheme from another package.
 """
 
-from __future__ import annotations
-
 import errno
 import re
 from collections.abc import Iterable, Iterator

@@ -4,8 +4,6 @@ A name has an ending, which says what the value is, and words before it, which s
 is for: `SHOP_DB_HOST` is the host of the connection `shopdb`, which leads to a database.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from enum import Enum, auto

@@ -7,8 +7,6 @@ With `#on-timeout=start`, a node can be skipped: the gate no longer waits for it
 its value, so it cannot make a group ready. The gate still probes it, and it may become ready later.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import Enum, auto
 from typing import Final, NamedTuple
@@ -183,7 +181,7 @@ class Branch(_BaseNode):
     """A group and its members."""
 
     def __init__(
-        self, plan: NodePlan, group: Group, members: tuple[Node, ...], begun: float
+        self, plan: NodePlan, group: Group, members: tuple["Node", ...], begun: float
     ) -> None:
         super().__init__(plan, begun)
         self.group: Final = group

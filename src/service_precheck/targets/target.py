@@ -4,8 +4,6 @@ Each scheme has one table of its options. The parser, the error messages, the do
 shell completion all use that table.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from enum import StrEnum
@@ -59,8 +57,8 @@ class _Traits(TypedDict, total=False):
     secret: bool
     negatable: bool
     allowed_in_annotation: bool
-    check: Callable[[Target], Iterable[InvalidInput]] | None
-    read_files: Callable[[Target], object] | None
+    check: Callable[["Target"], Iterable[InvalidInput]] | None
+    read_files: Callable[["Target"], object] | None
 
 
 class Option(Immutable, Generic[T_co]):
@@ -86,17 +84,21 @@ class Option(Immutable, Generic[T_co]):
     secret: bool
     negatable: bool
     allowed_in_annotation: bool
-    check: Callable[[Target], Iterable[InvalidInput]] | None
-    read_files: Callable[[Target], object] | None
+    check: Callable[["Target"], Iterable[InvalidInput]] | None
+    read_files: Callable[["Target"], object] | None
 
     @overload
     def __init__(
-        self: Option[V | None], name: str, kind: ValueKind[V], meaning: str, **rest: Unpack[_Traits]
+        self: "Option[V | None]",
+        name: str,
+        kind: ValueKind[V],
+        meaning: str,
+        **rest: Unpack[_Traits],
     ) -> None: ...
 
     @overload
     def __init__(
-        self: Option[V],
+        self: "Option[V]",
         name: str,
         kind: ValueKind[V],
         meaning: str,
@@ -106,7 +108,7 @@ class Option(Immutable, Generic[T_co]):
 
     @overload
     def __init__(
-        self: Option[tuple[V, ...]],
+        self: "Option[tuple[V, ...]]",
         name: str,
         kind: ValueKind[V],
         meaning: str,
@@ -127,8 +129,8 @@ class Option(Immutable, Generic[T_co]):
         secret: bool = False,
         negatable: bool = True,
         allowed_in_annotation: bool = True,
-        check: Callable[[Target], Iterable[InvalidInput]] | None = None,
-        read_files: Callable[[Target], object] | None = None,
+        check: Callable[["Target"], Iterable[InvalidInput]] | None = None,
+        read_files: Callable[["Target"], object] | None = None,
     ) -> None:
         # Every run creates dozens of options, and one call is much faster than ten assignments.
         vars(self).update(
@@ -303,7 +305,7 @@ class Scheme(NamedTuple):
 
     name: str
     form: Form
-    probe: Callable[[Target, Attempt], Verdict]
+    probe: Callable[["Target", Attempt], Verdict]
     proves: str
     not_proves: str
     example: str
@@ -316,20 +318,20 @@ class Scheme(NamedTuple):
     port: int | None = None
     min_interval: float = 0.0
     attempt_timeout: float = 5.0
-    check: Callable[[Target], Iterable[InvalidInput]] | None = None
-    follow: Callable[[Target, Connection], Target] | None = None
-    notes: Callable[[Target], tuple[str, ...]] | None = None
-    requires: Callable[[Target], tuple[Requirement, ...]] = lambda _: ()
-    watch: Callable[[Target, Attempt], Iterator[Verdict]] | None = None
+    check: Callable[["Target"], Iterable[InvalidInput]] | None = None
+    follow: Callable[["Target", "Connection"], "Target"] | None = None
+    notes: Callable[["Target"], tuple[str, ...]] | None = None
+    requires: Callable[["Target"], tuple[Requirement, ...]] = lambda _: ()
+    watch: Callable[["Target", Attempt], Iterator[Verdict]] | None = None
     plain: str = ""
     common_name: bool = False
     databases: bool = False
     token_as_user: bool = True
     not_implies: Option[bool] | None = None
     objects: tuple[AnyOption, ...] = ()
-    looks_inside: Callable[[Target], bool] = lambda _: False
+    looks_inside: Callable[["Target"], bool] = lambda _: False
     needs_login: tuple[AnyOption, ...] = ()
-    finish_handshake: Callable[[Stream], None] | None = None
+    finish_handshake: Callable[["Stream"], None] | None = None
     common: tuple[AnyOption, ...] = COMMON
 
     @property
@@ -339,7 +341,7 @@ class Scheme(NamedTuple):
 
     def over_tls(
         self, name: str, example: str, options: tuple[AnyOption, ...], **changes: object
-    ) -> Scheme:
+    ) -> "Scheme":
         """Return a new scheme `name`, which speaks the protocol of this one over TLS.
 
         It has the options of this scheme except `tls`, and those in `options` that this scheme
@@ -354,7 +356,7 @@ class Scheme(NamedTuple):
         }
         return self._replace(name=name, example=example, **(fields | changes))
 
-    def errors(self, target: Target) -> tuple[InvalidInput, ...]:
+    def errors(self, target: "Target") -> tuple[InvalidInput, ...]:
         """Return the errors that the checks of this scheme and its options find, each once."""
         found: list[InvalidInput] = []
         if self.check:

@@ -14,7 +14,8 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.targets.target import Target
 
 from .histories import History, Progress
-from .needs import NeededMigrations, read_needs
+from .needed import NeededMigrations
+from .needs import read_needs
 from .tables import WHO_MIGRATES, SqlSession, read_table
 from .tools import MigrationTool
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.targets.options.schema import MIGRATION, MIGRATION_DIR
@@ -14,7 +14,8 @@ from service_precheck.targets.values import ValueKind, choice
 from .tools import BY_NAME, MigrationTool
 
 if TYPE_CHECKING:
-    from .alembic import Revision, Revisions
+    from .alembic import Revision
+    from .needed import NeededMigrations
 
 _CHOOSE = InvalidInput(
     "Alembic keeps no history, so a revision that the files do not know may be later, or from "
@@ -22,25 +23,6 @@ _CHOOSE = InvalidInput(
     "add #on-unknown-revision=ready if it is always later, or "
     "#on-unknown-revision=wait, which also blocks old pods after an upgrade",
 )
-
-
-class NeededMigrations(NamedTuple):
-    """The migrations that must have succeeded.
-
-    tool: None if only the database can show it.
-    schema, table: where the history is, or "" for the default.
-    ids, revisions: the migrations. Only Alembic has revisions, and it has no ids.
-    baselines: those of the `ids` that an older database skips.
-    trusts_unknown: True if a revision without a file counts as later.
-    """
-
-    tool: MigrationTool | None
-    schema: str
-    table: str
-    ids: tuple[str, ...]
-    revisions: Revisions
-    baselines: tuple[str, ...]
-    trusts_unknown: bool
 
 
 def waits_for_migrations(target: Target) -> bool:
@@ -57,6 +39,7 @@ def read_needs(target: Target) -> NeededMigrations:
     """Return what a target and its folders require. Raises UsageError."""
     from .alembic import Revisions  # noqa: PLC0415 loads ast
     from .folders import read_folder  # noqa: PLC0415 loads pathlib
+    from .needed import NeededMigrations  # noqa: PLC0415
 
     tool = BY_NAME.get(target[MIGRATION_TOOL])
     ids = list(target[MIGRATION])

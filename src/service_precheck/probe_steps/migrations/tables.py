@@ -10,7 +10,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.sql import MAX_ALL_ROWS, Row, is_true
 
-from .needs import NeededMigrations
+from .needed import NeededMigrations
 from .tools import TOOLS, MigrationTool
 
 WHO_MIGRATES = (
