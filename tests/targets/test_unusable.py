@@ -46,6 +46,7 @@ def unusable(node: Node) -> list[bool]:
         "amqp://env(A):env(B_PASSWORD)@env(C);amqp://app:env(B_PASSWORD)@env(D)",
         "postgresql://env(A):env(B)/shop?user=a@b",
         "env(A);Database=env(B)",
+        "mysql://app@db/shop?useTLS=true#tls=env(A)",
         "mongodb+srv://app:hunter2@env(A)/shop",
         "http://api:8080env(A)#header=Authorization: Bearer env(API_TOKEN)",
         "kube://env(A)#key=tls.crt",
@@ -164,14 +165,17 @@ def test_good_url_gets_no_blame(options: str, words: str) -> None:
     ("text", "words"),
     [
         ("redis://env(HOST)/shop", "not a number"),
+        ("postgresql://env(HOST)/shop#role=primary", "needs a user"),
         ("postgresql://app@env(HOST)/shop?sslmode=requre", "TLS mode is unknown"),
+        ("postgresql://env(HOST)/env(HOST)?sslmode=requre#name=env(HOST)", "TLS mode is unknown"),
     ],
 )
 def test_good_host_gets_no_blame(text: str, words: str) -> None:
     """The user has typed the rest of the URL, so no other host would help."""
     with pytest.raises(UsageError, match=words):
         read(text + START, HOST="db")
-    assert unusable(read(text + START, HOST="bad!host")) == [True]
+    for value in ("bad!host", "http://db"):
+        assert unusable(read(text + START, HOST=value)) == [True]
 
 
 def test_a_variable_of_libpq() -> None:

@@ -294,8 +294,25 @@ def test_a_variable_cannot_contain_whole_parameters(end: str, value: str) -> Non
 
 def test_a_user_with_a_password_in_one_variable() -> None:
     """The output would show both as the user."""
-    with pytest.raises(UsageError, match="LOGIN looks like a secret"):
+    with pytest.raises(UsageError, match="LOGIN seems to contain a password"):
         parse_all([("postgresql://env(LOGIN)@db", "")], {"LOGIN": "app:hunter22"})
+
+
+@pytest.mark.parametrize(
+    ("start", "separator"),
+    [
+        ("host=db user=app sslmode=verify-full", " "),
+        ("postgresql://app@db?sslmode=verify-full", "&"),
+        ("Host=db;Port=5432;Username=app;SslMode=VerifyFull", ";"),
+    ],
+)
+def test_a_setting_after_a_variable(start: str, separator: str) -> None:
+    """The typed text does not show the format, but the value is still only a password."""
+    variables = {"START": start, "DB_PASSWORD": f"a%41{separator}sslmode=disable"}
+    text = f"env(START){separator}password=env(DB_PASSWORD)"
+    (target,) = leaves(parse_all([(text, "")], variables))
+    assert target.password.reveal() == variables["DB_PASSWORD"]
+    assert str(target).endswith("#tls=require")
 
 
 def test_a_variable_cannot_name_an_option() -> None:
@@ -393,6 +410,7 @@ SECRETS = {
     "DB_SECRET": f"postgresql://u:{HIDDEN}@db/shop",
     "DSN": f"host=db user=app password={HIDDEN}",
     "PROXY": f"http://u:{HIDDEN}@proxy:3128",
+    "API": "http://api/v1",
     "KEYCLOAK_HOST": "keycloak",
     "TOKEN_SERVICE_HOST": "10.0.0.1",
     "SECRET_DIR": "/secrets",
@@ -413,6 +431,9 @@ SECRETS = {
         "http://api#header-file=X-Key=env(BOT_TOKEN)",
         "http://env(BOT_TOKEN):x@api",
         "jdbc:ch:https://env(BOT_TOKEN):x@db",
+        "http://api:80/x/env(BOT_TOKEN)@v1",
+        "http://token@api/?env(BOT_TOKEN)@v1=1",
+        "env(API);token=env(BOT_TOKEN)",
         "host=db user=app dbname=env(BOT_TOKEN)",
         "redis://cache#password-file=env(DB_PASSWORD)",
         "redis://cache#key=env(DBURL)",

@@ -39,6 +39,8 @@ class ErrorKind(Enum):
     HOST = auto()
     # No value of a variable can correct the error, so `#on-timeout=start` does not skip it.
     OWN_TEXT = auto()
+    # A driver's parameter is invalid, or the gate cannot honour it.
+    PARAMETER = auto()
     PATH_WITHOUT_SCHEME = auto()
     UNCLOSED_GROUP = auto()
     # An environment variable is not set.
@@ -118,13 +120,16 @@ def invalid(
 
 
 @contextmanager
-def labelled(*, member: str = "", kind: ErrorKind | None = None) -> Iterator[None]:
-    """Give the errors in this block the text of their target, or a kind."""
+def labelled(*, member: str = "", kind: ErrorKind = ErrorKind.OTHER) -> Iterator[None]:
+    """Give the errors in this block the text of their target, or a kind if they have none."""
     try:
         yield
     except UsageError as error:
         errors = (
-            found._replace(member=member or found.member, kind=kind or found.kind)
+            found._replace(
+                member=member or found.member,
+                kind=kind if found.kind is ErrorKind.OTHER else found.kind,
+            )
             for found in error.errors
         )
         raise UsageError(*errors) from None

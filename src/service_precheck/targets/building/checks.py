@@ -66,7 +66,8 @@ def check_for_probing(target: Target, template: TargetTemplate, variables: Varia
     if target.password.reveal() == "***":
         problem = "the password is ***, so it was probably masked"
         advice = "in SQLAlchemy, url.render_as_string(hide_password=False)"
-        problems.append(InvalidInput(problem, f"write the real password ({advice})"))
+        correction = f"write the real password ({advice})"
+        problems.append(InvalidInput(problem, correction, kind=ErrorKind.CREDENTIALS))
     problems += variables.missing_secrets(template.options)
     if problems:
         raise UsageError(*problems)

@@ -47,10 +47,9 @@ def targets_for(connection: Connection, written: Target) -> Node:
     """Return a target, or a group with one for each host. `written` has the scheme and options."""
     if written.scheme.form is Form.PATH:
         return written.replace(path=connection.socket)
-    _reject_unsupported(connection, written)
     connection = connection._replace(demands=demands.overridden(connection.demands, written))
-    if errors := list(demands.errors(connection, written.scheme)):
-        raise UsageError(*errors)
+    with labelled(kind=ErrorKind.PARAMETER):
+        _reject_unsupported(connection, written)
     target = _with_settings(connection, _with_address(connection, written))
     with labelled(kind=ErrorKind.HOST):
         return _for_each_host(connection, target)
@@ -81,6 +80,8 @@ def _reject_unsupported(connection: Connection, written: Target) -> None:
         if remedy is None or not any(map(written.has, _REMEDIES[remedy])):
             raise UsageError(error)
     misplaced.reject_in_connection(connection, written.scheme)
+    if errors := list(demands.errors(connection, written.scheme)):
+        raise UsageError(*errors)
 
 
 def _with_address(connection: Connection, target: Target) -> Target:

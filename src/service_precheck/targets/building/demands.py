@@ -8,6 +8,7 @@ The user's own options outrank the connection. The first row that applies decide
 | `#insecure` | `ENCRYPTED` |
 | `#tls`, `#tls=require` or `#server-name=` | `VERIFIED` |
 | `#insecure=false`, `#verify-ca=false` or `#aws-iam` | `VERIFIED`, if the connection has TLS |
+| `#ca=`, `#cert=`, `#alpn=` or `#min-days=` | `VERIFIED`, if only PGSSLMODE has chosen a mode |
 | `#ca=`, `#verify-ca` or `#min-days=` | `VERIFIED`, unless the URL asks for `VERIFIED_CA` |
 | none of these | that of the connection |
 """
@@ -62,7 +63,7 @@ def _chosen_mode(written: Target) -> Tls | None:
 
 
 def _is_made_stricter(demands: Demands, written: Target) -> bool:
-    """Return True if the next two rows of the table lead to `VERIFIED`."""
+    """Return True if the next three rows of the table lead to `VERIFIED`."""
     forbids_less = (INSECURE.name, False) in written.given or (
         VERIFY_CA.name,
         False,

@@ -54,7 +54,7 @@ def own_errors(template: TargetTemplate) -> list[InvalidInput]:
         return list(error.errors)
     errors = _in_options(template.options, scheme, unknown)
     try:
-        if all(variable.place in (Place.USER, Place.PASSWORD) for variable in address.variables):
+        if template.places <= {Place.USER, Place.PASSWORD}:
             # The readers accept any text as credentials, so they can check all the rest.
             read_single(template, unknown, {})
             return []

@@ -5,10 +5,10 @@ password. The gate rejects a target that has such a variable in a place that the
 
 | place | the secret may be there if |
 |---|---|
-| a password | always |
+| a password | it has not become a part of the path, as in `env(API);token=env(TOKEN)` |
 | an address or a host | it is a URL or a connection string, whose reader finds the password |
 | a user | the user may be a token, as in `https://TOKEN@api` |
-| a path | never |
+| a path | it only names a Secret, as in `kube://secret/env(TLS_SECRET)` |
 | a parameter or a setting | the output masks it, or the reader has dropped it |
 | an option | the option is secret, or an argument of `exec:`, which masks its own |
 
@@ -54,23 +54,40 @@ def check_in_option(variable: Variable, option: AnyOption | None, variables: Var
 
 
 def check_in_target(variable: Variable, target: Target, variables: Variables) -> None:
-    """Check a variable in a user, a parameter or a setting, now that the reader has placed it."""
+    """Check a variable in the credentials or a parameter, now that the reader has placed it."""
     secret = secret_in(variable, variables)
-    if variable.place is Place.USER and not target.user_may_be_token():
-        # The value may be `USER:PASSWORD`, all of which would count as the user.
-        has_password = ":" in variables.values.get(variable.name, "") and not target.has_password()
-        if secret or has_password:
-            raise _shown(variable)
-    if not secret or variable.place not in (Place.PARAMETER, Place.SETTING):
-        return
-    if variable.parameter in dict(target.parameters):
-        is_shown = variable.parameter in target.scheme.query
-    else:
-        # The reader has either dropped the value, or turned its words into hosts or options.
-        output = percent_decoded(f"{target} {target.notes}").lower()
-        is_shown = any(word in output for word in re.findall(r"\w+", secret.lower()) or [secret])
+    match variable.place:
+        case Place.USER:
+            _reject_whole_login(variable, target, variables)
+            is_shown = bool(secret) and not target.user_may_be_token()
+        case Place.PASSWORD if secret:
+            is_in_path = secret in percent_decoded(target.path)
+            is_shown = is_in_path and secret not in target.password.reveal()
+        case Place.PARAMETER | Place.SETTING if secret:
+            is_shown = _shows_parameter(target, variable.parameter, secret)
+        case _:
+            is_shown = False
     if is_shown:
         raise _shown(variable)
+
+
+def _reject_whole_login(variable: Variable, target: Target, variables: Variables) -> None:
+    """Reject `USER:PASSWORD` in one variable, all of which the output would show as the user."""
+    has_colon = ":" in variables.values.get(variable.name, "")
+    if has_colon and not (target.has_password() or target.user_may_be_token()):
+        problem = f"the environment variable {variable.name} seems to contain a password, too"
+        advice = "write env(USER):env(PASSWORD) with two variables"
+        raise UsageError(
+            InvalidInput(problem, advice, part=variable.written, kind=ErrorKind.VARIABLE)
+        )
+
+
+def _shows_parameter(target: Target, name: str, value: str) -> bool:
+    if name in dict(target.parameters):
+        return name in target.scheme.query
+    # The reader has either dropped the value, or turned its words into hosts or options.
+    output = percent_decoded(f"{target} {target.notes}").lower()
+    return any(word in output for word in re.findall(r"\w{4,}", value.lower()) or [value])
 
 
 def _shown(variable: Variable, *, is_for_file: bool = False) -> UsageError:

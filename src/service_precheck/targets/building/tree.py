@@ -84,7 +84,7 @@ class Builder:
         """Return the target that replaces one with an unusable value, or raise its errors."""
         from . import unusable  # noqa: PLC0415 valid targets do not need it
 
-        unusable.reject_own_errors(template, rejection)
+        unusable.reject_own_errors(template, rejection, self.variables)
         options = unusable.kept_options(template, self.variables) if self.allows_skipping else ()
         if not self.allows_skipping or not (may_skip or (ON_TIMEOUT.name, "start") in options):
             raise rejection from None

@@ -1,12 +1,10 @@
 """Decide whether a target or the value of its variable is to blame for an error.
 
 `#on-timeout=start` skips only the latter. A target that fails at once then takes the place of the
-real one, so the rest of its group keeps its meaning. The target is to blame in three cases:
+real one, so the rest of its group keeps its meaning.
 
-1. `own_errors` finds an error without any value.
-2. An error has the kind `OWN_TEXT`: a secret is in the wrong place, or the typed options contradict
-   each other.
-3. The variables supply only hosts or credentials, and the error is about something else.
+An error's kind says which part of a target it is about. If no variable supplies that part, the user
+has typed the error. `own_errors` finds further ones, for which it needs no value.
 """
 
 import re
@@ -28,6 +26,15 @@ from .variables import Variables
 
 # These errors name a variable, and never quote its value.
 _ABOUT_VALUES = (ErrorKind.UNSET, ErrorKind.VARIABLE)
+# The places from which a value can cause each kind of error. A parameter can supply any part.
+_IN_PARAMETERS = {Place.ADDRESS, Place.PARAMETER, Place.SETTING}
+_SOURCES: dict[ErrorKind, set[Place]] = {
+    ErrorKind.HOST: {*_IN_PARAMETERS, Place.HOST},
+    ErrorKind.CREDENTIALS: {*_IN_PARAMETERS, Place.USER, Place.PASSWORD, Place.OPTION},
+    ErrorKind.PARAMETER: {*_IN_PARAMETERS, Place.OPTION},
+    ErrorKind.OWN_TEXT: set(),
+}
+_ANY_OTHER = {*_IN_PARAMETERS, Place.PATH, Place.OPTION}
 
 
 def _fail(target: Target, _: Attempt) -> Verdict:
@@ -40,20 +47,19 @@ def _fail(target: Target, _: Attempt) -> Verdict:
 _SCHEME = Scheme("unusable", Form.OBJECT, _fail, proves="", not_proves="", example="", gone=NOBODY)
 
 
-def reject_own_errors(template: TargetTemplate, rejection: UsageError) -> None:
+def reject_own_errors(
+    template: TargetTemplate, rejection: UsageError, variables: Variables
+) -> None:
     """Raise UsageError if the target is to blame."""
-    own = own_errors(template)
+    own, places = own_errors(template), template.places
+    for variable in template.variables:
+        if variable.is_address and re.search("[/?@;]", variables.values.get(variable.name, "")):
+            # This value is more than a host.
+            places.add(Place.ADDRESS)
     errors = [error for error in rejection.errors if error.kind not in _ABOUT_VALUES]
-    if own or any(_is_in_typed_text(error, template) for error in errors):
+    if own or any(places.isdisjoint(_SOURCES.get(error.kind, _ANY_OTHER)) for error in errors):
         # With the values, the reader knew the scheme, and gave the better advice.
         raise UsageError(*merged(errors, own)) from None
-
-
-def _is_in_typed_text(error: InvalidInput, template: TargetTemplate) -> bool:
-    if error.kind is ErrorKind.OWN_TEXT or not template.variables:
-        return True
-    is_rest_typed = template.has_variables_only_in(Place.HOST, Place.USER, Place.PASSWORD)
-    return is_rest_typed and error.kind not in (ErrorKind.HOST, ErrorKind.CREDENTIALS)
 
 
 def kept_options(template: TargetTemplate, variables: Variables) -> Given:

@@ -1,8 +1,20 @@
 """Find the place of a variable in an address, from the typed text before and after it.
 
 This runs before any value is known, and the address need not even be complete: `env(URL)?a=env(B)`.
-So it cannot use the formats' readers. It only has to tell a field from an address; the examples at
-`Place` show the results. Both texts are outlines, in which another variable is one letter.
+So it cannot use the formats' readers. It only has to tell a field from an address. If it takes a
+field for an address, the value can add settings, so in case of doubt it must choose the field.
+
+| the variable is | in | place |
+|---|---|---|
+| before the end of the scheme | `env(URL)`, `clickhouse+env(URL)` | ADDRESS |
+| after `NAME=` | `host=env(A)`, `env(URL)&x=env(A)`, `db/shop?x=env(A)` | SETTING, PARAMETER |
+| after `NAME=`, with a name like `password` | `host=db password=env(A)` | PASSWORD |
+| between two settings | `host=db env(A)` | ADDRESS |
+| before the `@` that precedes the hosts | `mysql://env(A):env(B)@db` | USER, PASSWORD |
+| after a `/`, or in a scheme without hosts | `http://api/env(A)`, `file://env(A)` | PATH |
+| anywhere else | `mysql://env(A)/shop`, `mysql://env(A)` | HOST, ADDRESS |
+
+`before` and `after` are outlines, in which another variable is one letter.
 """
 
 import re
@@ -16,6 +28,8 @@ from .template import Place
 
 # The character between two settings.
 _SEPARATORS = {Format.LIBPQ: " ", Format.PDO: ";", Format.DOTNET: ";", Format.DOTNET_REDIS: ","}
+# Only the value shows the format, as in `env(STRING);Database=` or `env(URL)&password=`.
+_AFTER_VARIABLE = r"[^?/ &;,]*+(?P<separator>[ &;,])[^?=]*+="
 # A backslash with its character, or a whole value in quotes or braces.
 _QUOTED = r"""\\.|= *(?:'(?:\\.|[^\\'])*'|"[^"]*"|\{[^}]*\})"""
 
@@ -37,15 +51,16 @@ def place_between(before: str, after: str) -> tuple[Place, str]:
         return Place.PATH, ""
     if kind.format in (Format.JDBC, Format.R2DBC):
         rest = rest.split("//", 1)[-1]
-    if kind.format in (Format.BARE, Format.SQL_SERVER) and re.match("[^?]*[;,][^?]*=", rest):
-        # `jdbc:sqlserver://db;user=env(USER)`, or `env(STRING);Database=env(NAME)`
-        return _in_settings(rest, ";" if ";" in rest else ",")
+    if kind.format is Format.SQL_SERVER and ";" in rest:
+        return _in_settings(rest, ";")
+    if kind.format is Format.BARE and (found := re.match(_AFTER_VARIABLE, rest)):
+        return _in_settings(rest, found["separator"])
     return _in_url(rest, after, has_scheme=bool(kind.prefix))
 
 
 def _in_url(before: str, after: str, *, has_scheme: bool) -> tuple[Place, str]:
     _, mark, query = before.partition("?")
-    if re.match("[^/?,]*@", after) and "=" not in query:
+    if re.match("[^/?]*@", after) and not re.search("[/?]", before.rpartition("://")[2]):
         return _in_credentials(before), ""
     if mark:
         return _value_of(query.rpartition("&")[2].partition("=")[0], Place.PARAMETER)
@@ -73,7 +88,7 @@ def _in_settings(before: str, separator: str) -> tuple[Place, str]:
     last = re.sub("= +$", "=", unquoted).rpartition(separator)[2]
     if "=" not in last and not has_open_quote:
         return Place.ADDRESS, ""
-    name = re.split("[ ;,]", unquoted.rpartition("=")[0].rstrip())[-1]
+    name = re.split("[ &;,]", unquoted.rpartition("=")[0].rstrip())[-1]
     return _value_of(name, Place.SETTING)
 
 

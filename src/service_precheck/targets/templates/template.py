@@ -12,7 +12,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from service_precheck.connections.text import Text
-from service_precheck.targets.groups import GroupKind
+from service_precheck.targets.groups import GROUP_OPTION_NAMES, GroupKind
 from service_precheck.targets.target import VARIABLE_NAME
 
 # Scripts and queries call `getenv(name)`, `get_env(name)` or yq's `strenv(NAME)`.
@@ -115,9 +115,12 @@ class TargetTemplate(NamedTuple):
         in_options = (variable for option in self.options for variable in option.variables)
         return [*self.address.variables, *in_options]
 
-    def has_variables_only_in(self, *places: Place) -> bool:
-        """Return True if the user has typed everything else."""
-        return all(variable.place in places for variable in self.variables)
+    @property
+    def places(self) -> set[Place]:
+        """The places of the variables that affect the probe, unlike that in `#name=env(NAME)`."""
+        options = (option for option in self.options if option.name not in GROUP_OPTION_NAMES)
+        in_options = (variable for option in options for variable in option.variables)
+        return {variable.place for variable in (*self.address.variables, *in_options)}
 
 
 class GroupTemplate(NamedTuple):
