@@ -135,7 +135,7 @@ def with_advice(
         expected, rest = _expected_form(scheme), address.partition("://")[2]
         if re.match(r"[^/?@]*://", rest) and not precedes_url(rest):
             return [InvalidInput("the target has two schemes", expected, part=rest)]
-        if scheme.form is Form.HOSTS and errors[0].part == SEVERAL_URLS.part:
+        if scheme.form == Form.HOSTS and errors[0].part == SEVERAL_URLS.part:
             return [InvalidInput("the scheme is repeated", expected, part="://")]
         is_socket = re.match("([^/]*@)?(/|%2[Ff]|unix:/)[^?]*sock", rest)
         if is_socket and scheme.has(UNIX_SOCKET) and not errors[0].option:

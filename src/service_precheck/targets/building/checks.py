@@ -28,7 +28,7 @@ def checked(target: Target, template: TargetTemplate, variables: Variables) -> T
             secrets.append(secret)
     target = target.replace(secrets=tuple(secrets))
     if errors := _errors(target):
-        if target.scheme.form is not Form.PATH and "@" in target.path + target.query:
+        if target.scheme.form != Form.PATH and "@" in target.path + target.query:
             # The messages might repeat a part of a password as a path.
             raise UsageError(UNENCODED)
         own = _errors_of_typed_options(target, template)

@@ -45,7 +45,7 @@ _REMEDIES = {
 
 def targets_for(connection: Connection, written: Target) -> Node:
     """Return a target, or a group with one for each host. `written` has the scheme and options."""
-    if written.scheme.form is Form.PATH:
+    if written.scheme.form == Form.PATH:
         return written.replace(path=connection.socket)
     connection = connection._replace(demands=demands.overridden(connection.demands, written))
     with labelled(kind=ErrorKind.PARAMETER):
@@ -153,10 +153,10 @@ def _at(hosts: tuple[Host, ...], target: Target) -> Target:
         return target
     if not hosts:
         raise UsageError(NO_HOST)
-    if len(hosts) > 1 and scheme.form is not Form.HOSTS:
+    if len(hosts) > 1 and scheme.form != Form.HOSTS:
         advice = "write any(A, B) with a target for each host, or all(A, B) if all must be ready"
         raise invalid(f"{scheme.name}:// takes one host", advice)
-    if scheme.form is Form.NAME:
+    if scheme.form == Form.NAME:
         _check_name(hosts[0], is_bare=target.bare)
         return target.replace(host=hosts[0].name)
     if scheme.port is None and not all(host.port for host in hosts):

@@ -182,7 +182,7 @@ def _path(text: Text, scheme: Scheme) -> str:
     path, typed = text.joined(strictly_decoded), text.outline
     if precedes_url(typed):
         raise UsageError(SEVERAL_URLS)
-    if scheme.form is Form.PATH:
+    if scheme.form == Form.PATH:
         if not path.startswith("/"):
             raise invalid("the path is not absolute", part=typed)
         if " " in typed:
