@@ -652,6 +652,8 @@ def test_a_huge_statefulset(replicas: int) -> None:
         ("env(SECRET)#insecure", {}, ""),
         ("http://x.example:env(SECRET)#status=env(SECRET)", {}, ""),
         ("env(SECRET)#migration=42#role=primary#timeout=env(SECRET)", {}, ""),
+        ("auto#ignore=env(SECRET)", {}, ""),
+        ("auto#ignor=env(SECRET)", {}, "did you mean #ignore=TEXT?"),
         ("env(SECRET)#migraton=42", {}, "did you mean #migration=ID?"),
         ("env(SECRET)#timeout=soon", {}, "use a value like 500ms"),
         ("env(SECRET)#role=primary&table=t", {}, "write 'env(SECRET)#role=primary#table=t'"),

@@ -849,3 +849,12 @@ def test_double_negation(text: str) -> None:
 def test_a_flag_that_is_off_does_not_turn_tls_on(text: str) -> None:
     """A chart may fill in such a flag whether or not the server has TLS."""
     assert str(parse(text)) == text
+
+
+@pytest.mark.parametrize(
+    ("start", "each", "joint"), [("", "amqp://h", ";"), ("postgres://", "h", ",")]
+)
+def test_an_address_cannot_become_a_huge_group(start: str, each: str, joint: str) -> None:
+    hosts = joint.join(f"{each}{number}" for number in range(1001))
+    with pytest.raises(UsageError, match="too many hosts"):
+        parse(start + hosts)

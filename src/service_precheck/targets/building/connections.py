@@ -59,14 +59,19 @@ def _for_each_host(connection: Connection, target: Target) -> Node:
     hosts = connection.hosts
     if len(hosts) < 2 or connection.failover is Failover.CLUSTER:
         return _at(hosts, target)
-    if len(hosts) > MAX_HOSTS:
-        raise invalid("the URL has too many hosts", "write several targets")
+    check_host_count(len(hosts))
     of_group, of_members = divided(target.given)
     first = _at(hosts[:1], target.replace(given=of_members))
     others = tuple(_at((host,), first).replace(notes=()) for host in hosts[1:])
     if connection.failover is Failover.FIRST_AND_ANY:
         return Group(GroupKind.ALL, 2, (first, Group(GroupKind.ANY, 1, others)), of_group)
     return Group(GroupKind.ANY, 1, (first, *others), of_group)
+
+
+def check_host_count(count: int) -> None:
+    """Reject an address that would become a huge group."""
+    if count > MAX_HOSTS:
+        raise invalid("the URL has too many hosts", "write several targets")
 
 
 def divided(given: Given) -> tuple[Given, Given]:

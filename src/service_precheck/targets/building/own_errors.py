@@ -14,9 +14,9 @@ from service_precheck.connections.hosts import checked_port
 from service_precheck.connections.kinds import Format, kind_of
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.secret_names import password_start
-from service_precheck.targets import schemes
+from service_precheck.targets import auto, schemes
 from service_precheck.targets.advice import guesses, misplaced
-from service_precheck.targets.groups import GROUP_OPTION_NAMES
+from service_precheck.targets.groups import AUTO, GROUP_OPTION_NAMES
 from service_precheck.targets.target import AnyOption, Scheme
 from service_precheck.targets.templates.template import (
     OptionTemplate,
@@ -62,9 +62,8 @@ def own_errors(template: TargetTemplate) -> list[InvalidInput]:
             checked_port(port)
     except UsageError as error:
         # After `password=`, the first # may have cut the password, and the options mean nothing.
-        return (
-            list(error.errors) if password_start(address.outline) else merged(error.errors, errors)
-        )
+        may_be_cut = password_start(address.outline)
+        return merged(error.errors, [] if may_be_cut else errors)
     return errors
 
 
@@ -78,9 +77,8 @@ def _typed_ports(address: Phrase) -> list[str]:
     """Return the ports without a variable, as in `env(HOST):99999`."""
     kind = kind_of(address.outline)
     rest = address.as_typed()[len(kind.prefix) :]
-    if kind.format not in (Format.BARE, Format.URL) or re.search(
-        "://|[=;]", rest.cut("?")[0].outline
-    ):
+    has_other_syntax = re.search("://|[=;]", rest.cut("?")[0].outline)
+    if kind.format not in (Format.BARE, Format.URL) or has_other_syntax:
         return []
     with suppress(UsageError):
         ports = (host.split(r"\]")[-1].cut(":")[1] for host in url.cut(rest, kind).hosts.split(","))
@@ -90,6 +88,8 @@ def _typed_ports(address: Phrase) -> list[str]:
 
 def _typed_scheme(address: Phrase) -> Scheme | None:
     """Return the scheme if no variable takes part in it. Raises UsageError if it is unknown."""
+    if address.written == AUTO:
+        return auto.SCHEME
     kind = kind_of(address.outline)
     is_typed = address.written.startswith(kind.prefix)
     return scheme_of(kind, address.written) if is_typed else None

@@ -27,7 +27,7 @@ from service_precheck.targets.templates.reader import check_characters
 from service_precheck.targets.templates.template import OptionTemplate, TargetTemplate
 
 from . import secrets
-from .connections import divided, reject_password_in, targets_for
+from .connections import check_host_count, divided, reject_password_in, targets_for
 from .options import blaming_plugin, read_options
 from .variables import Variables
 
@@ -53,6 +53,7 @@ def read_single(
     _check_values(template, address.outline, variables)
     try:
         if brokers := reader.brokers_in(address):
+            check_host_count(len(brokers))
             nodes = [_read(url, template.options, variables, {}) for url in brokers]
             return group_of(GroupKind.ANY, nodes)
         return _read(address, template.options, variables, environment)
