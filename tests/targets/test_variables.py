@@ -316,7 +316,7 @@ def test_a_setting_after_a_variable(start: str, separator: str) -> None:
 
 
 def test_a_variable_cannot_name_an_option() -> None:
-    """Whoever sets the variable could otherwise add `#optional`."""
+    """A person who sets the variable could otherwise add `#optional`."""
     with pytest.raises(UsageError, match="cannot be the name of an option"):
         read("db:5432#env(HOST)")
 
