@@ -83,4 +83,6 @@ class InfluxDB(Daemon):
         # This client only writes. The tests of the probe check the certificate.
         context = ssl._create_unverified_context() if self._scheme == "https" else None
         url = f"{self._scheme}://{self.address}/{path}"
-        urllib.request.urlopen(url, data, timeout=5, context=context).close()
+        with urllib.request.urlopen(url, data, timeout=5, context=context) as response:
+            # InfluxDB sends the status before it runs a query. Only the body shows the end.
+            response.read()
