@@ -266,6 +266,10 @@ class Namespace:
         get = "get", "pods", f"--output=jsonpath={{.items[*].status.{path}}}"
         until(lambda: text in self.kubectl(*get), self.problems)
 
+    def wait_for_running_gate(self) -> None:
+        """Wait until a pod's status shows its gate. The log can be seconds ahead of the status."""
+        self.wait_for_status("initContainerStatuses[*].state", "running")
+
     def problems(self) -> str:
         """Return the unready workloads and a table of the pods, for the message of a failure."""
         return f"{', '.join(self.unready())}\n{self.kubectl('get', 'pods', check=False)}"

@@ -328,7 +328,7 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
     wait_for_report("shop", "no matches for kind")
     log = "logs", "deployment/teller", "--container=precheck"
     until(lambda: " waiting: " in home.kubectl(*log, check=False), home.problems)
-    home.wait_for_status("initContainerStatuses[0].state", "running")
+    home.wait_for_running_gate()
     expect("teller", "flux", "deployment/teller", "cache", 'no matches for kind "Widget"')
     assert "kustomizations" in str(why_as_viewer(home)["notes"])
 

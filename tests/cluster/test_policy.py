@@ -199,7 +199,7 @@ def test_why_follows_the_annotation(own: Namespace, prepare: Prepare) -> None:
     """The variable comes from the application, and the Service that it names is missing."""
     own.apply(prepare(annotated("env(WHO):5432", containers=[container("db")])))
     until(lambda: "[name-not-found]" in log(own), own.problems)
-    own.wait_for_status("initContainerStatuses[*].state", "running")
+    own.wait_for_running_gate()
     answer = why(own)
     assert "for db:5432" in answer
     assert "but no gate" not in answer

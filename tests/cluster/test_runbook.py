@@ -36,6 +36,7 @@ def test_open_a_waiting_gate(incident: Incident) -> None:
     """The log and the termination message have the reason, and the target that was not ready."""
     incident.deploy("localhost\ndb:5432")
     incident.wait_for_log("[name-not-found]")
+    incident.namespace.wait_for_running_gate()
     assert "db:5432" in incident.run("See why a gate waits")
     name = incident.namespace.pod("shop")["metadata"]["name"]
     answer = why(incident.namespace)

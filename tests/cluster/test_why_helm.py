@@ -29,6 +29,7 @@ def test_a_hook_that_has_not_run(namespace: Namespace, tmp_path: Path) -> None:
     viewer = User.viewer(namespace, everywhere=False)
     log = "logs", "deployment/shop", "--container=precheck"
     until(lambda: "[missing-object]" in namespace.kubectl(*log, check=False), namespace.problems)
+    namespace.wait_for_running_gate()
     (cause,) = json.loads(viewer.why("shop", "--output=json").stdout)["causes"]
     assert cause["kind"] == "hook"
     assert "post-install" in program(*shlex.split(cause["command"]), inside=namespace.cluster)

@@ -141,6 +141,7 @@ def test_a_wait_for_an_operator(namespace: Namespace, custom: Callable[[str, str
     namespace.wait_for_status("containerStatuses[0].state", "ErrImageNeverPull")
     log = "logs", "deployment/shop", "--container=precheck"
     until(lambda: "waiting" in namespace.kubectl(*log, check=False), namespace.problems)
+    namespace.wait_for_running_gate()
     for answer in (why_as_viewer(namespace, "shop"), why(namespace, "broker/one")):
         (cause,) = (cause for cause in answer["causes"] if cause["kind"] == "image")
         assert "absent" in cause["text"]

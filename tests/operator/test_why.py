@@ -64,4 +64,5 @@ def test_a_fenced_instance(healthy: Postgres) -> None:
     healthy.namespace.apply(*FENCED.build())
     log = "logs", "deployment/web", "--container=precheck"
     until(lambda: " waiting: " in healthy.namespace.kubectl(*log, check=False), "the gate's log")
+    healthy.namespace.wait_for_running_gate()
     expect(healthy, FENCED)
