@@ -855,6 +855,7 @@ def test_a_flag_that_is_off_does_not_turn_tls_on(text: str) -> None:
     ("start", "each", "joint"), [("", "amqp://h", ";"), ("postgres://", "h", ",")]
 )
 def test_an_address_cannot_become_a_huge_group(start: str, each: str, joint: str) -> None:
+    """The limit on the size of a group also applies to the hosts of one address."""
     hosts = joint.join(f"{each}{number}" for number in range(1001))
     with pytest.raises(UsageError, match="too many hosts"):
         parse(start + hosts)
