@@ -141,6 +141,28 @@ def test_a_pasted_password(start: str, password: str) -> None:
         assert [leaf.host for leaf in leaves(guess)] == ["db"]
 
 
+@pytest.mark.parametrize("separator", ";, ")
+@pytest.mark.parametrize(
+    "url",
+    [
+        "jdbc:mysql://db/shop?user=app{}",
+        "app@tcp(db)/shop?x-migrations-table=own{}",
+        "postgresql://app@db/shop?currentSchema=own{}",
+        "postgresql://app@db/shop?sslrootcert=/ca{}",
+        "postgresql://app{}@db/shop",
+        "mongodb://app:a@db/?authSource=admin{}",
+        "redis+sentinel://db/main{}",
+        "redis+socket:///redis.sock{}",
+        "elasticsearch://db/prefix{}/index",
+    ],
+)
+def test_a_password_after_a_wrong_separator(url: str, separator: str) -> None:
+    """It does not become a part of a setting that the output shows."""
+    with pytest.raises(UsageError) as caught:
+        parse(url.format(f"{separator}password=Zq"))
+    assert "Zq" not in str(caught.value)
+
+
 # Some pieces are markers, so that a test finds any part of a password.
 PIECES = st.sampled_from((*"/?+=:,;&#[]!$@ ", "Zq", "zq=", "8374", "password="))
 PASSWORDS = st.lists(PIECES, min_size=1, max_size=6).map("".join)

@@ -3,7 +3,8 @@
 from collections.abc import Callable, Mapping
 from importlib import import_module
 
-from service_precheck.core.errors import UsageError, invalid
+from service_precheck.core.errors import InvalidInput, UsageError, invalid
+from service_precheck.core.secret_names import is_secret, password_start
 
 from .connection import Connection, Unsupported
 from .formats.parts import Parts
@@ -27,6 +28,10 @@ _FORMATS = {
 _DOTNET = (Format.DOTNET, Format.DOTNET_REDIS)
 # Celery accepts a list of brokers with these schemes: `amqp://one;amqp://two`.
 _BROKERS = ("amqp", "amqps", "kafka", "redis", "rediss", "sentinel")
+_MISPLACED_PASSWORD = InvalidInput(
+    "the password is inside the value of another setting, which the output would show",
+    "correct the separator before it (? or & in a URL), or use #password-file=PATH",
+)
 
 
 def read(text: Text, environment: Mapping[str, str]) -> Connection:
@@ -55,15 +60,27 @@ def interpret(parts: Parts, environment: Mapping[str, str]) -> Connection:
     """Return what the parts of a string mean to its service. Raises UsageError as `read` does."""
     name = "dotnet" if parts.kind.format in _DOTNET else parts.kind.service
     module = import_module(f".services.{name}", __package__)
+    problems = parts.problems
+    if _has_misplaced_password(parts):
+        problems += (_MISPLACED_PASSWORD,)
     try:
         found: Connection = module.read(parts, environment)
     except UsageError:
-        if parts.problems:
+        if problems:
             # It is the more likely cause.
-            raise UsageError(parts.problems[0]) from None
+            raise UsageError(problems[0]) from None
         raise
-    unsupported = (*map(Unsupported, parts.problems), *found.unsupported)
+    unsupported = (*map(Unsupported, problems), *found.unsupported)
     return found._replace(unsupported=unsupported, notes=parts.notes + found.notes)
+
+
+def _has_misplaced_password(parts: Parts) -> bool:
+    """Return True for `?user=app;password=x`. Only a secret may contain any text."""
+    fields = (("user", parts.user), ("database", parts.database), *parts.parameters)
+    return any(
+        password_start(value) and not (password_start(f"{name}=") or is_secret(name))
+        for name, value in fields
+    )
 
 
 def brokers_in(text: Text) -> list[Text]:

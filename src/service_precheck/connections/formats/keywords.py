@@ -8,7 +8,6 @@ import re
 from service_precheck.connections.kinds import Format, Kind
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import invalid
-from service_precheck.core.secret_names import password_start
 
 from .parts import Parts
 
@@ -55,11 +54,6 @@ def _between_spaces(text: Text) -> tuple[tuple[str, str], ...]:
         if not found:
             raise invalid("a quote in the connection string is not closed", "add ' after the value")
         value = text.group(found, "quoted") or text.group(found, "bare")
-        if password_start(value.outline) and not password_start(name[0]):
-            raise invalid(
-                "the password is inside the value of another setting",
-                "end that value, and write a space before the next setting",
-            )
         settings[text.group(name, "name").joined()] = value.joined(_unescaped)
         position = found.end()
     return tuple(settings.items())
