@@ -205,3 +205,9 @@ def test_no_password_shows(string: str, password: str) -> None:
     value = string.format(password)
     for text in (value, "env(A)", "any(env(A), b)", "dotnet:redis:env(A)", "dotnet:mysql:env(A)"):
         assert "zq" not in shown(text, A=value).lower()
+
+
+def test_an_unknown_keyword_replaces_no_setting() -> None:
+    """`dbname` is libpq's word for `Database`, but Npgsql does not know it."""
+    text = "dotnet:postgresql:Host=db;Username=app;Database=shop"
+    assert parse(f"{text};dbname=other") == parse(text)

@@ -74,13 +74,14 @@ def split(text: Text, kind: Kind) -> Parts:
         settings = _between_semicolons(text)
         protocol = named or _protocol_of(settings, DATABASES)
     keywords = PROTOCOLS.get(protocol, UNKNOWN_PROTOCOL)
-    last = {keywords.parameter(setting.keyword) or setting.keyword: setting for setting in settings}
-    parameters, unused = {}, []
-    for name, setting in last.items():
-        if setting.value and keywords.parameter(setting.keyword):
-            parameters[name] = setting.value
-        elif setting.value:
-            unused.append(setting)
+    values, others = {}, {}
+    for setting in settings:
+        if name := keywords.parameter(setting.keyword):
+            values[name] = setting.value
+        else:
+            others[setting.keyword] = setting
+    parameters = {name: value for name, value in values.items() if value}
+    unused = [setting for setting in others.values() if setting.value]
     problems += _problems(settings, keywords)
     problems += filter(None, (_reason_not_to_ignore(setting, keywords) for setting in unused))
     if "host" not in parameters:
