@@ -134,7 +134,7 @@ def _url_kind(start: str, rest: str) -> Kind:
         return Kind(Format.URL, "amqp", "kombu", prefix)
     scheme, _, driver = (name, "", "") if name in _SERVICES else name.partition("+")
     if scheme == "mysql" and _has_go_network(rest):
-        return Kind(Format.GO, "mysql", prefix=prefix)
+        return Kind(Format.GO, "mysql", driver, prefix)
     if canonical(scheme) in _SERVICES:
         return Kind(Format.URL, canonical(scheme), driver, prefix)
     return Kind(Format.URL, canonical(start.lower()), prefix=prefix)

@@ -4,21 +4,18 @@ See "Connection Strings" in libpq's documentation, and "Initializing the Driver"
 other drivers follow one of the two, except where this module says so.
 """
 
-import os
 from collections.abc import Mapping
 
-from service_precheck.connections.connection import Connection, Failover, Remedy, Unsupported
-from service_precheck.connections.demands import OFF, Demands, Tls, cannot_honour
+from service_precheck.connections.connection import Connection, Failover, Remedy
 from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import Host, read_host
-from service_precheck.connections.kinds import Format, Kind
+from service_precheck.connections.kinds import Format
 from service_precheck.connections.parameters import Parameters
-from service_precheck.core.errors import ErrorKind, invalid
+from service_precheck.core.errors import invalid
 from service_precheck.core.text import percent_decoded
 
-from . import libpq
+from .postgresql_security import take_demands
 
-_JAVA = (Format.JDBC, Format.R2DBC)
 # The role for each value of `target_session_attrs` (libpq) and `targetServerType` (pgJDBC).
 _ROLES = {
     "any": "",
@@ -68,10 +65,9 @@ def read(parts: Parts, environment: Mapping[str, str]) -> Connection:
     given.reject_contradictions()
     hosts, socket, server_name = _take_hosts(parts, given)
     user = given.pop("user", given.pop("username", parts.user))
-    notes: list[str] = []
-    demands = _take_demands(kind, given, environment, notes, is_socket=bool(socket))
+    demands, notes = take_demands(kind, given, environment, is_socket=bool(socket))
     # Java's drivers never read these two variables. In libpq, even an empty value replaces them.
-    variables = {} if kind.format in _JAVA else environment
+    variables = {} if kind.format in (Format.JDBC, Format.R2DBC) else environment
     uses_pgpassword = variables.get("PGPASSWORD") and "password" not in given
     if variables.get("PGOPTIONS") and "options" not in given:
         given["options"] = variables["PGOPTIONS"]
@@ -158,109 +154,3 @@ def _take_search_path(given: Parameters) -> str:
     # Prisma's `schema` is one name, and its case matters.
     schema = given.pop("schema", "")
     return f'"{schema}"' if schema else path
-
-
-def _take_demands(
-    kind: Kind,
-    given: Parameters,
-    environment: Mapping[str, str],
-    notes: list[str],
-    *,
-    is_socket: bool,
-) -> Demands:
-    """Return what the parameters and libpq's variables demand. Add a note about the latter."""
-    own = _as_libpq(kind, given)
-    of_url, demands = libpq.demands({}, own), libpq.demands(environment, own)
-    is_changed = demands != of_url
-    if is_changed:
-        names = ", ".join(filter(environment.get, libpq.VARIABLES.values()))
-        notes.append(f"for settings that the target omits, the gate follows {names}")
-    if is_socket:
-        # PostgreSQL does not offer TLS on Unix sockets, and its drivers ignore the mode there.
-        demands = demands._replace(tls=Tls.UNSPECIFIED, key="")
-    elif demands.tls >= Tls.ENCRYPTED:
-        demands = libpq.demands({**_default_files(environment), **environment}, own)
-    if demands.key.endswith((".pk8", ".der", ".p12", ".pfx")):
-        problem = "the gate cannot read the key in ?sslkey=, because it is not a PEM file"
-        given.reject(problem, "add #cert=PATH#key=PATH with PEM files", unless=Remedy.KEY)
-    for setting in libpq.unsupported(environment, own):
-        error = cannot_honour(setting)
-        is_variable = setting in libpq.VARIABLES.values()
-        given.unsupported += (
-            Unsupported(error._replace(kind=ErrorKind.VARIABLE) if is_variable else error),
-        )
-    return demands._replace(is_inherited=is_changed and of_url.tls is Tls.UNSPECIFIED)
-
-
-def _default_files(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the variable for the CA file that libpq uses by default, if this file exists."""
-    home = environment.get("HOME")
-    path = f"{home}/.postgresql/root.crt"
-    return {"PGSSLROOTCERT": path} if home and os.path.isfile(path) else {}
-
-
-def _as_libpq(kind: Kind, given: Parameters) -> dict[str, str]:
-    """Remove any driver's parameters for security, and return those of libpq that mean the same."""
-    own = {
-        name: given.pop(spelling)
-        for name in libpq.VARIABLES
-        for spelling in (name, name.replace("_", ""))
-        if spelling in given
-    }
-    mode = own.pop("sslmode", "").lower().replace("_", "-")
-    # Only pgJDBC lets `sslfactory` weaken an explicit mode.
-    must_verify = mode.startswith("verify") and kind.format is not Format.JDBC
-    ssl = given.pop("ssl", None)
-    if kind.prefix.startswith("r2dbcs:") and not mode:
-        mode = "verify-full"
-    if ssl is not None and not mode:
-        mode = _mode_for_ssl(kind, ssl.lower(), given)
-    if mode and mode not in libpq.MODES:
-        given.reject("the TLS mode is unknown", f"use one of {', '.join(libpq.MODES)}")
-    if "sslaccept" in given:
-        # In Prisma's URLs, `sslcert` is the file of the server's authority.
-        if "sslcert" in own:
-            own.setdefault("sslrootcert", own.pop("sslcert"))
-        is_lax = given.pop("sslaccept") == "accept_invalid_certs" and not mode.startswith("verify")
-        mode = "no-verify" if is_lax else "verify-full"
-    if mode:
-        own["sslmode"] = mode
-    if kind.format is Format.JDBC and mode and not mode.startswith("verify"):
-        # Unlike libpq, pgJDBC ignores the file in these modes.
-        own["sslrootcert"] = ""
-    of_factory = _take_factory(given)
-    if must_verify:
-        of_factory.pop("sslmode", "")
-    if mode == "disable":
-        return own
-    return own | of_factory
-
-
-def _take_factory(given: Parameters) -> dict[str, str]:
-    """Remove pgJDBC's `sslfactory` if we know its class, and return libpq's equivalent."""
-    factory = given.get("sslfactory", "").removeprefix("org.postgresql.ssl.")
-    argument = given.get("sslfactoryarg", "")
-    if factory == "NonValidatingFactory":
-        same = {"sslmode": "no-verify"}
-    elif factory == "DefaultJavaSSLFactory":
-        same = {"sslrootcert": "system"}
-    elif factory == "SingleCertValidatingFactory" and argument.startswith("file:"):
-        same = {"sslrootcert": given.pop("sslfactoryarg").removeprefix("file:")}
-    elif factory in ("LibPQFactory", "jdbc4.LibPQFactory"):
-        same = {}
-    else:
-        return {}
-    del given["sslfactory"]
-    return same
-
-
-def _mode_for_ssl(kind: Kind, ssl: str, given: Parameters) -> str:
-    """Return the `sslmode` that a value of `ssl` means for a driver."""
-    if ssl in libpq.MODES:
-        return ssl
-    if kind.format in _JAVA:
-        return "" if ssl in OFF else "verify-full"
-    if ssl not in ("true", "1", "false", "0", ""):
-        given.reject("the value of ?ssl= is unknown", "use true or false")
-    # libpq would accept any certificate, but node-postgres and Ecto do not.
-    return "disable" if ssl in OFF else "verify-full"
