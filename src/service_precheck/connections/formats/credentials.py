@@ -12,10 +12,14 @@ the password to the log and to DNS. We choose one only if the other is implausib
 | `app:12/cd@db` | has the `@` in a database | | an error |
 | `db:/shop?user=a@b` | has no valid port | has parameters in the password | an error |
 
-Only the URLs of databases can have the second reading.
+Only the URLs of databases can have the second reading. Each reading has one function that accepts
+it: `_has_pasted_password` and `_is_standard_plausible`. If neither does, the URL is an error. So a
+stricter function can only reject more URLs, but a laxer one may leak a password. The property
+tests in `test_userinfo.py` look for both faults.
 """
 
 import re
+from typing import NamedTuple
 
 from service_precheck.connections.kinds import Format, Kind, is_dialect
 from service_precheck.core.errors import InvalidInput, UsageError
@@ -35,23 +39,43 @@ _FOR_EACH_HOST = InvalidInput(
 _SQL = ("postgresql", "mysql")
 
 
+class _Standard(NamedTuple):
+    """A URL as RFC 3986 reads it. `credentials` ends with its `@`, and `tail` follows the hosts."""
+
+    credentials: str
+    hosts: str
+    tail: str
+
+
 def hosts_start(url: str, kind: Kind) -> int:
     """Return the position of the hosts in the text after `://`. Raises UsageError if in doubt."""
     if "@" not in url:
         return 0
-    ends = "[/?;]" if kind.format is Format.SQL_SERVER else "[/?]"
-    authority = re.split(ends, url, maxsplit=1)[0]
-    start, tail = authority.rfind("@") + 1, url.removeprefix(authority)
-    if "@" not in tail:
+    standard = _read_standard(url, kind)
+    start = len(standard.credentials)
+    if "@" not in standard.tail:
         return start
-    if _is_database(kind) and url.count("@") == 1 and is_cut_password(authority):
-        password = url.partition("@")[0].partition(":")[2]
-        if not _has_parameters(password):
-            return url.index("@") + 1
-    is_plausible = _has_valid_ports(authority[start:]) and _is_usual(authority, tail, kind)
-    if not is_plausible or (_is_for_sqlalchemy(kind) and _start_for_sqlalchemy(url) != start):
+    if _is_database(kind) and _has_pasted_password(standard):
+        return url.index("@") + 1
+    driver_disagrees = _is_for_sqlalchemy(kind) and _start_for_sqlalchemy(url) != start
+    if driver_disagrees or not _is_standard_plausible(standard, kind):
         raise UsageError(UNENCODED)
     return start
+
+
+def _read_standard(url: str, kind: Kind) -> _Standard:
+    ends = "[/?;]" if kind.format is Format.SQL_SERVER else "[/?]"
+    authority = re.split(ends, url, maxsplit=1)[0]
+    userinfo, at, hosts = authority.rpartition("@")
+    return _Standard(userinfo + at, hosts, url.removeprefix(authority))
+
+
+def _has_pasted_password(url: _Standard) -> bool:
+    """Return True if the URL has one `@`, and no port follows its first colon."""
+    if url.credentials or url.tail.count("@") != 1 or not is_cut_password(url.hosts):
+        return False
+    password = url.hosts.partition(":")[2] + url.tail.partition("@")[0]
+    return not _has_parameters(password)
 
 
 def is_cut_password(authority: str) -> bool:
@@ -64,31 +88,42 @@ def _has_parameters(password: str) -> bool:
     return bool(re.search(r"(?:^\?|/[^/?]*+\?).*=", password) or password_start(password))
 
 
+def _is_standard_plausible(url: _Standard, kind: Kind) -> bool:
+    """Return True if the ports are valid, and each later `@` is where such URLs often have one.
+
+    The first row that applies decides:
+
+    | URL | an `@` may be | plausible | not plausible |
+    |---|---|---|---|
+    | SQL Server's | after a `=` | `db;user id=a@b` | `sa:12;x@db` |
+    | Redis', without a colon | in a value | `cache?password=a@b` | `ab?cd@cache` |
+    | any other without a colon | anywhere | `db/a@b` | |
+    | a database's | in a value | `db:1/shop?user=a@b` | `app:12/x@db`, `app:12?a=b@db/shop` |
+    | S3's, with a bucket in its path | after the bucket | `s3:1/bucket/a@b` | `key:12/x@s3` |
+    | any other | in the path, or after a `=` | `api:1/@scope` | `app:12?x@api` |
+    """
+    authority = url.credentials + url.hosts
+    path, _, query = url.tail.partition("?")
+    if not _has_valid_ports(url.hosts):
+        return False
+    if kind.format is Format.SQL_SERVER:
+        return "@" not in url.tail.partition("=")[0]
+    if ":" not in authority:
+        # Only in Redis' URLs, a password needs no colon.
+        return kind.service != "redis" or _is_in_values(query)
+    if _is_database(kind) or (kind.format is Format.JDBC and ":" in url.credentials):
+        is_before_path = not path and re.match(r"(?!password=)[^&/@]*@[^&]*/", query)
+        return "@" not in path and _is_in_values(query) and not is_before_path
+    if kind.scheme in ("s3", "s3s") and ".amazonaws." not in authority.lower():
+        bucket = url.tail.lstrip("/").partition("/")[0]
+        return "@" not in bucket
+    return "@" not in query.partition("=")[0]
+
+
 def _has_valid_ports(hosts: str) -> bool:
     # MySQL's driver for Java and Oracle's describe a host in parentheses.
     ports = (host.rpartition("]")[2].partition(":") for host in hosts.split(","))
     return "(" in hosts or all(port.isdecimal() for _, colon, port in ports if colon)
-
-
-def _is_usual(authority: str, tail: str, kind: Kind) -> bool:
-    """Return True if each `@` after the hosts is in a place where such URLs often have one."""
-    path, _, query = tail.partition("?")
-    if kind.format is Format.SQL_SERVER:
-        # The names of its properties may contain spaces.
-        return "@" not in tail.partition("=")[0]
-    if ":" not in authority:
-        # There is no password to cut, except that Redis' needs no colon: `redis://ab?cd@cache`.
-        return kind.service != "redis" or _is_in_values(query)
-    has_password = ":" in authority.rpartition("@")[0]
-    if _is_database(kind) or (kind.format is Format.JDBC and has_password):
-        # `app:12?a=b@db/shop` has its path after the @.
-        is_before_path = not path and re.match(r"(?!password=)[^&/@]*@[^&]*/", query)
-        return "@" not in path and _is_in_values(query) and not is_before_path
-    if kind.scheme in ("s3", "s3s") and ".amazonaws." not in authority.lower():
-        # The name of an object may contain an @, but not that of a bucket.
-        return "@" not in tail.lstrip("/").partition("/")[0]
-    # Any other path may contain an @, as in `/@scope/name`.
-    return "@" not in query.partition("=")[0]
 
 
 def _is_in_values(query: str) -> bool:
