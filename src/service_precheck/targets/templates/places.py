@@ -2,7 +2,8 @@
 
 This runs before any value is known, and the address need not even be complete: `env(URL)?a=env(B)`.
 So it cannot use the formats' readers. It only has to tell a field from an address. If it takes a
-field for an address, the value can add settings, so in case of doubt it must choose the field.
+field for an address, the value can add settings. `test_places.py` guards against this: it checks
+that this module and the readers agree on each field of each format. Add a new format there.
 
 | the variable is | in | place |
 |---|---|---|
