@@ -31,6 +31,7 @@ nav:
   - Reference:
       - reference/targets.md
       - reference/auto.md
+      - reference/logins.md
       - reference/annotation.md
       - reference/migrations.md
       - reference/commands.md

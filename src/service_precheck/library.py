@@ -25,7 +25,7 @@ from service_precheck.engine.workers import Workers
 from service_precheck.report.words import reason, reasons, sentence
 from service_precheck.system import cleanup, forks, prefork, threads
 from service_precheck.targets.grammar import parse_all
-from service_precheck.targets.groups import Group, leaves
+from service_precheck.targets.groups import Group, leaves, settings_used
 
 __all__ = [
     "DependencyError",
@@ -236,6 +236,8 @@ def log_notes(root: Group) -> None:
         # Without any target, the caller must learn that nothing was checked.
         level = logging.INFO if root.members else logging.WARNING
         logging.getLogger("service_precheck").log(level, "auto: %s", note)
+    for name, note in settings_used(root):
+        logging.getLogger("service_precheck").info("%s: %s", name, note)
     for leaf in leaves(root):
         for note in leaf.notes:
             logging.getLogger("service_precheck").warning("%s: %s", leaf.name, note)

@@ -8,11 +8,12 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import Secrets
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine import login_fallback
+from service_precheck.engine.plan import expanded
 from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.probe_steps.auto import expand
 from service_precheck.protocols.mysql.abandoned import abandoned_logins
 from service_precheck.system import clock
 from service_precheck.targets import grammar
+from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
 
@@ -44,14 +45,30 @@ def verdict_on(leaf: Target, attempt: Attempt) -> Verdict:
             attempt.kept.close()
 
 
+def built(text: str, variables: dict[str, str]) -> Node:
+    """Return the only target or group that a text, such as `auto`, means with some variables."""
+    (node,) = expanded(grammar.parse_all([(text, "")], variables), variables).members
+    return node
+
+
 def guessed(**variables: str) -> Target:
     """Return the only target that `auto` finds in some variables."""
-    (target,) = expand(grammar.parse_all([("auto", "")]), variables).members
+    target = built("auto", variables)
     assert isinstance(target, Target)
     return target
 
 
+def ask_with(text: str, **variables: str) -> Verdict:
+    """Return the verdict on `auto#login` or `env(NAME)`. Of alternatives, one must be ready."""
+    verdicts = []
+    for target in leaves(built(text, variables)):
+        attempt = Attempt(clock.monotonic() + target.attempt_seconds, Shared())
+        verdicts.append(verdict_on(target, attempt))
+        if verdicts[-1].ready:
+            return verdicts[-1]
+    return verdicts[0]
+
+
 def ask_auto(**variables: str) -> Verdict:
     """Make one attempt on the only target that `auto` finds in some variables."""
-    target = guessed(**variables)
-    return verdict_on(target, Attempt(clock.monotonic() + target.scheme.attempt_timeout, Shared()))
+    return ask_with("auto", **variables)

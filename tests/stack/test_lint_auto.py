@@ -39,11 +39,35 @@ def client(variables: Json, targets: str = "auto", base: Json | None = None) -> 
         ({"DB_HOST": "old"}, "auto#ignore=DB_HOST", []),
         ({"REDIS_URL": HIDDEN, "PGHOST": "localhost"}, "auto#timeout=1m", []),
         ({}, "auto#ingore=A", ["error target"]),
+        (
+            {"DB_HOST": "old", "DB_USER": "app", "DB_PASSWORD": HIDDEN},
+            "auto#login",
+            ["warning missing"],
+        ),
     ],
 )
 def test_rules(variables: Json, targets: str, expected: list[str]) -> None:
     """A guess only delays a start, so its problems are warnings."""
     assert verdicts(client(variables, targets), *SERVERS) == expected
+
+
+@pytest.mark.parametrize(
+    ("variables", "options", "expected"),
+    [
+        ({"DB_HOST": "db"}, "", []),
+        ({"DB_HOST": "db"}, "#role=primary", ["error target"]),
+        ({"DB_HOST": "db", "DB_USER": "app", "DB_PASSWORD": "pw"}, "#role=primary", []),
+        ({"DB_HOST": "db", "DB_USER": HIDDEN, "DB_PASSWORD": HIDDEN}, "#role=primary", []),
+        ({"DB_HOST": "db", "DB_USER": HIDDEN}, "#rolle=primary", ["error target"]),
+        ({"DB_HOST": "old", "DB_USER": HIDDEN}, "#role=primary", ["warning missing"]),
+        ({"DB_HOST": "db", "DB_PORT": "5432", "DB_USER": HIDDEN}, "", ["error port"]),
+        ({"DB_HOST": "db", "DB_TYPE": "postgres", "DB_PORT": HIDDEN}, "#role=primary", []),
+        ({"DB_HOST": HIDDEN}, "#role=primary", []),
+    ],
+)
+def test_a_named_connection(variables: Json, options: str, expected: list[str]) -> None:
+    """`lint` follows the server of `env(NAME)`, even if a Secret hides a part of its login."""
+    assert verdicts(client(variables, f"env(DB_HOST){options}"), *SERVERS) == expected
 
 
 @pytest.mark.parametrize(("target", "is_limited"), [("auto", False), ("auto#timeout=1m", True)])

@@ -128,8 +128,9 @@ def test_same_target(string: str, same: str) -> None:
 @pytest.mark.parametrize(("string", "message"), rows(ERRORS))
 def test_errors(string: str, message: str) -> None:
     """The gate does not guess a protocol, ignore a demand, or repeat a password."""
-    # A variable cannot contain a group.
-    for text in (string,) if string.startswith("any(") else (string, "env(A)"):
+    # A variable cannot contain a group. Without an option that needs the login, an unsupported
+    # demand in a variable would be only a warning.
+    for text in (string,) if string.startswith("any(") else (string, "env(A)#on-auth-refused=fail"):
         with pytest.raises(UsageError, match=re.escape(message)) as caught:
             read(text, A=string)
         assert "zq" not in str(caught.value).lower()

@@ -98,7 +98,7 @@ https://a#keyfile=k.pem                 #key=PATH
 rediss://a#keyfile=k.pem                #cert-key=PATH
 tls://h#alpn=h2,http/1.1                #alpn=h2#alpn=http/1.1
 mysql://a#cluster=main                  use one of
-mysql://db#database=shop                mysql://HOST/DATABASE
+cassandra://db#keyspace=shop            cassandra://HOST/
 postgresql://db#sslmode=disable         #tls=prefer|require|off
 redis://cache#role=master               primary
 """

@@ -569,7 +569,7 @@ def test_a_program_in_a_value_is_unusable() -> None:
 @pytest.mark.parametrize(
     ("text", "value", "scheme"),
     [
-        ("env(V)", "exec:5432", "tcp"),
+        ("env(V)", "exec:8080", "tcp"),
         ("env(V)", "exec", "dns"),
         ("exec:///bin/env(V)", "ls", "exec"),
     ],

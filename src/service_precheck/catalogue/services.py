@@ -242,7 +242,9 @@ SERVICES = (
     ),
     KnownService(
         "vault",
-        substitutes=(Substitute("vault", "http://{}/v1/sys/health", 8200),),
+        substitutes=(
+            Substitute("vault", "http://{}/v1/sys/health?standbyok=true&perfstandbyok=true", 8200),
+        ),
         urls_name_servers=False,
     ),
     KnownService("ws", tls=TlsScheme("wss", 443), shared_ports=(80,), urls_name_servers=False),

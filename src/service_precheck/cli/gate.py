@@ -51,9 +51,9 @@ Then exit with 0, or run COMMAND.
 
 targets:
   auto                          the servers in the environment variables
-  env(DATABASE_URL)             a login with the URL in this variable
-  env(DATABASE_URL)#migration=42
-                                the same, and this migration must have run
+  auto#login                    the same, with the application's own logins
+  env(DB_HOST)                  the login that this variable belongs to
+  env(DB_HOST)#migration=42     the same, and this migration must have run
   mysql-0.mysql.shop.svc        a name that must resolve
   mysql-read.shop.svc:3306      a port that must accept connections
   http://api.shop.svc/healthz   an endpoint that must return a 2xx status

@@ -19,10 +19,10 @@ from .syntax import Syntax
 OVERVIEW = """\
 Wait for the servers in the environment variables, then start your application:
   precheck auto -- my-app
-Also log in, with the URL and the password in a variable:
-  precheck auto 'env(DATABASE_URL)' -- my-app
+Also log in, with the user and the password in these variables:
+  precheck 'auto#login' -- my-app
 Also require something more, such as a migration:
-  precheck auto 'env(DATABASE_URL)#migration=42' -- my-app
+  precheck 'auto#login' 'env(DATABASE_URL)#migration=42' -- my-app
 
 usage: precheck [OPTIONS] TARGET... [-- COMMAND [ARG...]]
        precheck SUBCOMMAND [...]

@@ -1,13 +1,13 @@
 """The description of a command. Its parser, help, completion and documentation come from it."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from service_precheck.arguments import FROM, GATE, Arguments, Parser, read_arguments, variable
 from service_precheck.core.errors import InvalidInput, Masked, UsageError
 from service_precheck.core.text import escaped
 from service_precheck.engine.plan import expanded
-from service_precheck.targets.groups import Group, leaves
+from service_precheck.targets.groups import AUTO, Group, leaves, settings_used
 from service_precheck.targets.target import AnyOption
 
 from .printing import print_error
@@ -67,17 +67,21 @@ class Syntax(NamedTuple):
             probed=probed,
             allows_skipping=allows_skipping,
         )
-        for target in leaves(request.root):
-            for note in target.notes:
-                print_error(f"{self.program}: note: {target.name}: {escaped(note)}\n")
+        self._print_notes(settings_used(request.root))
+        self._print_notes((one.name, note) for one in leaves(request.root) for note in one.notes)
         return request
 
     def expand(self, root: Group, environment: Mapping[str, str], *, optional: bool) -> Group:
         """Replace `auto` with the targets that it finds, and print its notes."""
         root = expanded(root, environment, optional=optional)
-        for note in root.notes:
-            print_error(f"{self.program}: note: auto: {note}\n")
+        self._print_notes((AUTO, note) for note in root.notes)
+        found = (target for target in leaves(root) if target.found_in)
+        self._print_notes((target.name, note) for target in found for note in target.notes)
         return root
+
+    def _print_notes(self, notes: Iterable[tuple[str, str]]) -> None:
+        for name, note in notes:
+            print_error(f"{self.program}: note: {name}: {escaped(note)}\n")
 
     def _parse(self, arguments: list[str], environment: Mapping[str, str]) -> Arguments:
         parsed = read_arguments(arguments, self.program, self.options, environment)

@@ -27,14 +27,45 @@ class Remedy(Enum):
     CERT = auto()
     KEY = auto()
     TLS = auto()
+    # Any option that chooses the mode of TLS
+    TLS_MODE = auto()
     USER = auto()
+    PASSWORD = auto()
+    DATABASE = auto()
+    # The name of one setting, in place of `auto#login`
+    SETTING = auto()
 
 
 class Unsupported(NamedTuple):
-    """A setting that is invalid, or that the gate cannot honour `unless` the user helps."""
+    """A setting that is invalid, or that the gate cannot honour `unless` the user helps.
+
+    is_doubt: True if it only leaves unclear who may receive the password. The gate can then still
+        check the server without credentials.
+    """
 
     error: InvalidInput
     unless: Remedy | None = None
+    is_doubt: bool = False
+
+
+class Sources(NamedTuple):
+    """The names of the settings that have supplied the fields of a connection.
+
+    address: the setting with the hosts, followed by those for the port and the protocol.
+    password: it is set even if that setting is empty.
+    """
+
+    address: tuple[str, ...] = ()
+    user: str = ""
+    password: str = ""
+    database: str = ""
+    others: tuple[str, ...] = ()
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """Each of the names once."""
+        names = (*self.address, self.user, self.password, self.database, *self.others)
+        return tuple(dict.fromkeys(filter(None, names)))
 
 
 class Unknown(NamedTuple):
@@ -68,6 +99,7 @@ class Connection(NamedTuple):
     default_user: str = ""
     default_password: Password = NO_PASSWORD
     password_variable: str = ""
+    password_file: str = ""
     demands: Demands = Demands()
 
     # A database, a virtual host or an index.
@@ -92,6 +124,10 @@ class Connection(NamedTuple):
     sentinel_password: Password = NO_PASSWORD
     # Elasticsearch
     prefix: str = ""
+
+    # Only discovery sets these. `is_inferred` means that no driver's string names the protocol.
+    sources: Sources = Sources()
+    is_inferred: bool = False
 
     # The gate must not log in while one of these remains.
     unsupported: tuple[Unsupported, ...] = ()

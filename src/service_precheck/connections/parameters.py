@@ -38,6 +38,10 @@ class Parameters(dict[str, str]):
         """Record a setting that the gate cannot honour. The reader goes on to find the hosts."""
         self.unsupported += (Unsupported(InvalidInput(problem, correction), unless),)
 
+    def reject_demand(self, problem: str, correction: str, unless: Remedy | None = None) -> None:
+        """Like `reject`, for a security setting that the gate does not understand."""
+        self.unsupported += (Unsupported(InvalidInput(problem, correction), unless, is_doubt=True),)
+
     def reject_contradictions(self) -> None:
         """Reject a security setting with two values. Drivers disagree on which one wins."""
         first: dict[str, str] = {}
@@ -45,7 +49,7 @@ class Parameters(dict[str, str]):
             letters = re.sub("[^a-z]", "", name.lower())
             if is_about_security(letters) and first.setdefault(letters, value) != value:
                 problem = "a security setting appears twice, with different values"
-                self.reject(problem, "keep one of them")
+                self.reject_demand(problem, "keep one of them")
                 return
 
     def reject_driver(self, kind: Kind, product: str, advice: str) -> None:

@@ -1,10 +1,14 @@
-"""Guess an application's servers from its settings, for the target `auto`. This does no I/O.
+"""Find an application's connections in its settings, for `auto` and `env(NAME)`. This does no I/O.
 
 | module | what it knows |
 |---|---|
-| `guesses` | `search(settings)`: the connections with their evidence, and the skipped settings |
+| `guesses` | `search(settings)`: the servers with their evidence, and the skipped settings |
+| `logins` | the whole connection to which a setting belongs |
+| `partners` | which settings supply its user, password and database, and when that is unclear |
+| `tls` | what separate settings such as `DB_SSLMODE` demand |
 | `servers` | which kind of server a setting names, and its port |
 | `values` | which hosts a value contains |
 | `keys` | what the name of a setting says; the stack's commands use it, too |
+| `settings` | how to find a setting in any spelling |
 | `formats` | which settings the text of a configuration file contains |
 """

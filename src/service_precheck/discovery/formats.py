@@ -72,7 +72,8 @@ def _in_lines(text: str) -> Iterator[tuple[str, str]]:
         if heading := _SECTION.match(line):
             section = heading[1]
         elif setting := _SETTING.match(line):
-            value = setting["quoted"] or _without_comment(setting["bare"])
+            quoted = setting["quoted"]
+            value = quoted[1:-1] if quoted else _without_comment(setting["bare"])
             # Java escapes these characters when it writes properties.
             yield _joined(section, setting["name"]), value.replace("\\:", ":").replace("\\=", "=")
 

@@ -1,7 +1,7 @@
 """Turn settings into connections, and leave out those that the user or the pod rules out."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
@@ -9,14 +9,13 @@ from service_precheck.catalogue.lookup import service_named
 from service_precheck.connections.connection import Connection
 from service_precheck.connections.demands import Demands, Tls
 from service_precheck.connections.hosts import Host
-from service_precheck.core.text import escaped
 from service_precheck.net.addresses import host_port, is_address
 
-from .servers import Settings, is_service_link
+from .servers import servers_for_auto
+from .settings import Settings, shown
 from .values import MAX_ALTERNATIVES, Address, Skip
 
 MAX_TARGETS = 50
-MAX_NAME_LENGTH = 100
 _CACHES = ("redis", "sentinel", "memcached")
 
 _Place = tuple[str, int | None]
@@ -34,11 +33,6 @@ class Guess(NamedTuple):
         return {(address.host, address.port) for address in self.addresses}
 
     @property
-    def connections(self) -> list[Connection]:
-        """A connection without credentials for each address."""
-        return [connection_to(address) for address in self.addresses]
-
-    @property
     def is_cache(self) -> bool:
         """True for Redis, its sentinels and Memcached."""
         service = self.addresses[0].service
@@ -46,15 +40,14 @@ class Guess(NamedTuple):
 
 
 class Findings(NamedTuple):
-    """The guesses, the reason for each skipped setting, and the number of service links."""
+    """The guesses, and the reason for each skipped setting."""
 
     guesses: list[Guess]
     skipped: dict[str, str]
-    service_links: int
 
 
 def search(
-    values: Mapping[str, str],
+    settings: Settings,
     ignored: tuple[str, ...],
     explicit: Collection[_Place],
     pod: Collection[str] | None,
@@ -64,30 +57,18 @@ def search(
     `ignored` has the patterns of `#ignore=`, and `explicit` the hosts and ports of the written
     targets. `pod` has the name and the addresses of the application's pod, or is None outside one.
     """
-    own = {name: value for name, value in values.items() if not is_service_link(name, value)}
-    settings = Settings({name: own[name] for name in own if _is_setting(name)})
     guesses: list[Guess] = []
     skipped = {}
     for name in sorted(settings.values):
         try:
-            for addresses in _by_server(settings.servers(name)):
-                guess = Guess(_wanted(name, addresses, ignored, pod), (_shown(name),))
+            for addresses in _by_server(servers_for_auto(settings, name)):
+                guess = Guess(_wanted(name, addresses, ignored, pod), (name,))
                 if not guess.places.isdisjoint(explicit):
                     raise Skip("an explicit target replaces it")
                 _add(guess, guesses)
         except Skip as reason:
-            skipped[_shown(name)] = str(reason)
-    return Findings(guesses, skipped, len(values) - len(own))
-
-
-def _is_setting(name: str) -> bool:
-    # The log shows names, and a key in a file can be a URL or a connection string with a password.
-    may_contain_password = "@" in name or "=" in name
-    return not may_contain_password and not name.startswith("PRECHECK_")
-
-
-def _shown(name: str) -> str:
-    return escaped(name, MAX_NAME_LENGTH)
+            skipped[shown(name)] = str(reason)
+    return Findings(guesses, skipped)
 
 
 def _by_server(addresses: list[Address]) -> Iterable[list[Address]]:

@@ -5,7 +5,7 @@ is for: `SHOP_DB_HOST` is the host of the connection `shopdb`, which leads to a 
 """
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from enum import Enum, auto
 from functools import lru_cache
 from itertools import pairwise
@@ -79,6 +79,13 @@ _QUALIFIERS = {
     *("replica", "replicas", "read", "reader", "readonly", "write", "writer", "ro", "rw", "pool"),
     *("pooler", "private", "sync", "async", "prisma", "alchemy", "session", "sessions", "queue"),
 }
+# A host with one of these words is another member of the same database.
+_ROLES = {
+    *("read", "reader", "readonly", "only", "ro", "replica", "replicas", "secondary", "slave"),
+    *("standby", "write", "writer", "rw", "primary", "master", "sentinel"),
+}
+# After a backing service, these words belong to the ending, as in `DB_CONNECTION_URL`.
+_ENDING_STARTS = ("cluster", "conn", "connection", "jdbc", "server", "url")
 # `APP_HOST` is the application's own name.
 _OWN_CONNECTIONS = ("", "app", "base", "http", "server", "web")
 
@@ -99,6 +106,40 @@ _NO_DESTINATION = {
 }
 # These count only at the end of the name.
 _NO_DESTINATION_ENDINGS = ("image", "description", "summary", "help", "header", "san", "sans")
+
+
+class Prefixes(NamedTuple):
+    """The prefixes of an address's partners, each as its words. The first one has precedence.
+
+    For `DB_READ_JDBC_URL`, they are `DB_READ_JDBC`, `DB_READ` and `DB`.
+    """
+
+    own: tuple[str, ...]
+    shared: tuple[str, ...]
+    without_role: tuple[str, ...]
+
+
+def _without_role(words: tuple[str, ...]) -> tuple[str, ...]:
+    """Return words without a role and its number: `DB` for `DB_REPLICA_2` or `READ_DB`."""
+    return tuple(
+        word
+        for before, word in pairwise(("", *words))
+        if word not in _ROLES and not (word.isdecimal() and before in _ROLES)
+    )
+
+
+def names_service(words: tuple[str, ...]) -> bool:
+    """Return True for a prefix that ends with a backing service, such as `SHOP_DB` or `REDIS`."""
+    subject = Key("", (), subject=words)
+    return bool(subject.backing_service or subject.category)
+
+
+def partner_names(prefix: tuple[str, ...], ending: str) -> Iterator[str]:
+    """Yield the letters of a partner's names. They are `DB_READ_USER` and `DB_USER_READ`."""
+    for end in range(len(prefix), 0, -1):
+        yield "".join((*prefix[:end], ending, *prefix[end:]))
+        if prefix[end - 1] not in _ROLES and not prefix[end - 1].isdecimal():
+            return
 
 
 class Key(NamedTuple):
@@ -126,6 +167,17 @@ class Key(NamedTuple):
         """The connection, and then a more general one: `DB_READ_HOST` may use `DB_PORT`."""
         general = "".join(word for word in self.subject if not _is_qualifier(word))
         return tuple(filter(None, (self.connection, general)))
+
+    @property
+    def prefixes(self) -> "Prefixes":
+        """The words with which the other settings of the same connection start."""
+        words = self.subject if self.ending else self.words
+        own = shared = tuple("sentinel" if word == "sentinels" else word for word in words)
+        while shared and shared[-1] in _ENDING_STARTS:
+            shared = shared[:-1]
+        if not names_service(shared):
+            shared = own
+        return Prefixes(own, shared, _without_role(shared))
 
     @property
     def backing_service(self) -> KnownService | None:

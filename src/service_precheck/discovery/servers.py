@@ -1,11 +1,12 @@
 """Decide whether a setting names a backing service, and find its kind and its port."""
 
 import re
-from collections.abc import Mapping
 
-from service_precheck.catalogue.lookup import BACKING_SERVICES
+from service_precheck.catalogue.lookup import BACKING_SERVICES, service_named
 from service_precheck.catalogue.rows import Category, KnownService
-from service_precheck.net.addresses import is_address, read_port
+from service_precheck.connections.demands import OFF, Tls
+from service_precheck.connections.kinds import Format, kind_of
+from service_precheck.net.addresses import read_port
 
 from .keys import (
     CATEGORIES,
@@ -16,138 +17,159 @@ from .keys import (
     key_named,
     products_in,
 )
+from .settings import Settings
+from .tls import tls_settings
 from .values import DATABASE_FILES, Address, Skip, addresses_in
 
 MAX_VALUE_LENGTH = 16_384
 _BY_PORT = {port: service for service in BACKING_SERVICES for port in service.ports}
 _BY_SHARED_PORT = {port: service for service in BACKING_SERVICES for port in service.shared_ports}
 # If nothing shows the kind of a database or its port, one of these must answer.
-_USUAL_DATABASES = (_BY_PORT[5432], _BY_PORT[3306])
+USUAL_DATABASES = (_BY_PORT[5432], _BY_PORT[3306])
 _SQL_SERVER = _BY_PORT[1433]
+S3 = service_named("s3")
 _URL_WITHOUT_PORT = re.compile(r"\w+://[\w.-]+/?")
-# See "Environment variables" in the documentation of Kubernetes' Services.
-_PORT_LINK = r"_PORT_\d+_(?:TCP|UDP|SCTP)(?:_[A-Z]+)?$"
 
 
-def is_service_link(name: str, value: str) -> bool:
-    """Return True for a variable that Kubernetes sets for each Service, even an unused one."""
-    if name.endswith("_SERVICE_HOST"):
-        return is_address(value)
-    if name.endswith("_PORT") and value.startswith(("tcp://", "udp://", "sctp://")):
-        return True
-    return "_PORT_" in name and bool(re.search(_PORT_LINK, name))
+def servers_for_auto(settings: Settings, name: str) -> list[Address]:
+    """Return the backing services that the application seems to use, according to one setting.
 
-
-class Settings:
-    """The names and values of an application's settings, without service links."""
-
-    def __init__(self, values: Mapping[str, str]) -> None:
-        # A variable such as `DB_HOST` replaces an earlier `db.host` from a file.
-        names = {_letters(name): name for name in values}
-        # `docker run --env-file` keeps the quotes around a value.
-        self.values = {name: _unquoted(values[name].strip()) for name in names.values()}
-        self._by_letters = {letters: self.values[name] for letters, name in names.items()}
-
-    def servers(self, name: str) -> list[Address]:
-        """Return the backing services in a setting, each with a port.
-
-        Raises Skip if the setting seems to be about one, but yields none.
-        """
-        value = self.values[name]
-        if not value:
-            return []
-        key = key_named(name)
-        if key.meaning in (Meaning.CREDENTIAL, Meaning.PORT):
-            return []
-        is_expected = key.is_address and bool(key.backing_service or key.category)
-        try:
-            if len(value) > MAX_VALUE_LENGTH:
-                raise Skip("its value is too long")
-            addresses = addresses_in(value)
-            if key.says_host and _URL_WITHOUT_PORT.fullmatch(value) and (port := self._port(key)):
-                addresses = [address._replace(port=port) for address in addresses]
-            found = [server for one in addresses for server in self._complete(key, one)]
-        except Skip:
-            if is_expected:
-                raise
-            return []
-        if found and key.suggests_secret and not all(map(_shows_its_kind, addresses)):
-            raise Skip("its name shows that it may contain a secret")
-        if found and key.is_no_destination:
-            raise Skip("its name shows that the application does not connect to it")
-        if found and self._is_switched_off(key):
-            raise Skip("another setting switches it off")
-        if is_expected and not found:
-            raise Skip("it is not the address of a database, cache, queue or search server")
-        return found
-
-    def _is_switched_off(self, key: Key) -> bool:
-        """Return True beside `REDIS_ENABLED=false` or `DB_TYPE=sqlite`."""
-        if any(switch.lower() == "false" for switch in self._partners(key, "enabled")):
-            return True
-        drivers = self._partners(key, *DRIVER_ENDINGS) if key.says_host else []
-        return any("sqlite" in driver.lower() for driver in drivers)
-
-    def _complete(self, key: Key, address: Address) -> list[Address]:
-        """Return an address with its service and its port, or its alternatives, or nothing."""
-        is_bare = not (address.port or address.service or address.is_database)
-        if is_bare:
-            is_file = address.host.endswith(DATABASE_FILES) and key.meaning is not Meaning.HOST
-            if is_file or not key.is_address:
-                return []
-            address = address._replace(port=self._port(key))
-        service = address.service or self._service(key, address)
-        if address.is_http and not (service and service.serves_http):
-            return []
-        if service:
-            # Object stores are often far away, and few applications need them to start.
-            if service.name == "s3":
-                return []
-            return [address._replace(service=service, port=address.port or service.default_port)]
-        if address.port:
-            return [address] if address.is_database or (key.is_address and key.category) else []
-        if address.is_database:
-            return _at_default_ports(address, *_USUAL_DATABASES, _SQL_SERVER)
-        if key.category is Category.DATABASE and key.meaning is not Meaning.URL:
-            return _at_default_ports(address, *_USUAL_DATABASES)
-        if key.category:
-            raise Skip("the settings show neither its port nor its protocol")
+    Raises Skip if the setting seems to be about one, but yields none.
+    """
+    key = key_named(name)
+    is_expected = key.is_address and bool(key.backing_service or key.category)
+    try:
+        # Object stores are often far away, and few applications need them to start.
+        found = [one for one in servers_in(settings, name) if one.service is not S3]
+    except Skip:
+        if is_expected:
+            raise
         return []
+    if found and key.is_no_destination:
+        raise Skip("its name shows that the application does not connect to it")
+    if found and _is_switched_off(settings, key):
+        raise Skip("another setting switches it off")
+    if is_expected and not found and settings.values[name]:
+        raise Skip("it is not the address of a database, cache, queue or search server")
+    return found
 
-    def _port(self, key: Key) -> int | None:
-        """Return the port for a host, such as `DB_PORT` for `DB_HOST`. Raises Skip."""
-        for text in self._partners(key, "port", "portnumber", "hostport"):
-            if port := read_port(text):
-                return port
-            raise Skip("the setting for its port is not a port number")
-        return None
 
-    def _service(self, key: Key, address: Address) -> KnownService | None:
-        """Return the kind of server that the port, the name, the driver or the host shows."""
-        if address.port in _BY_PORT:
-            return _BY_PORT[address.port]
-        if named := key.backing_service or backing_service_in(key.name):
-            return named
-        has_category = address.is_database or any(word in CATEGORIES for word in key.words)
-        if has_category:
-            for driver in self._partners(key, *DRIVER_ENDINGS, ""):
-                if services := [
-                    known for known in products_in(driver) if known in BACKING_SERVICES
-                ]:
-                    return services[0]
-        # Many things have a product in their name, so each of these needs a second sign.
-        by_host = backing_service_in(address.host.partition(".")[0])
-        by_port = _BY_SHARED_PORT.get(address.port or 0)
-        if by_host and (address.port in by_host.shared_ports or by_host in products_in(key.name)):
-            return by_host if address.port in (None, *by_host.shared_ports) else None
-        if by_port in products_in(key.name):
-            return by_port
-        return (by_host or by_port) if key.category or address.is_database else None
+def servers_in(settings: Settings, name: str) -> list[Address]:
+    """Return the backing services in a setting, each with a port. Raises Skip."""
+    value = settings.values[name]
+    if not value:
+        return []
+    key = key_named(name)
+    if key.meaning in (Meaning.CREDENTIAL, Meaning.PORT):
+        return []
+    if len(value) > MAX_VALUE_LENGTH:
+        raise Skip("its value is too long")
+    addresses = addresses_in(value)
+    if _only_resembles_address(settings, key, value):
+        return []
+    if key.says_host and _URL_WITHOUT_PORT.fullmatch(value):
+        addresses = [_with_port(settings, key, address) for address in addresses]
+    found = [server for one in addresses for server in _complete(settings, key, one)]
+    if found and key.suggests_secret and not all(map(_shows_its_kind, addresses)):
+        raise Skip("its name shows that it may contain a secret")
+    return found
 
-    def _partners(self, key: Key, *endings: str) -> list[str]:
-        """Return the values of the settings for the same connection that have these endings."""
-        names = (start + ending for start in key.connections for ending in endings)
-        return [value for name in names if (value := self._by_letters.get(name))]
+
+def _only_resembles_address(settings: Settings, key: Key, value: str) -> bool:
+    """Return True for `TAGS="host=web1 env=prod"`, and for `DB_CONN=postgres` beside `DB_HOST`."""
+    if key.says_host:
+        return False
+    if not key.is_address:
+        is_libpq = kind_of(value).format is Format.LIBPQ
+        return is_libpq and not re.search(r"\b(dbname|password) *=", value)
+    return bool(service_named(value.lower()) and _partners(settings, key, "host"))
+
+
+def _is_switched_off(settings: Settings, key: Key) -> bool:
+    """Return True beside `REDIS_ENABLED=false` or `DB_TYPE=sqlite`."""
+    # In `MEMCACHED_LOCATION`, the last word is an ending that we do not know.
+    named = key if key.ending else key._replace(subject=key.words[:-1])
+    if any(value.lower() in OFF for value in _partners(settings, named, "enabled").values()):
+        return True
+    drivers = _partners(settings, key, *DRIVER_ENDINGS) if key.says_host else {}
+    return any("sqlite" in driver.lower() for driver in drivers.values())
+
+
+def _complete(settings: Settings, key: Key, address: Address) -> list[Address]:
+    """Return an address with its service and its port, or its alternatives, or nothing."""
+    is_bare = not (address.port or address.service or address.is_database)
+    if is_bare:
+        is_file = address.host.endswith(DATABASE_FILES) and key.meaning is not Meaning.HOST
+        if is_file or not key.is_address:
+            return []
+        address = _with_port(settings, key, address)
+    if not address.service:
+        address = _with_service(settings, key, address)
+    service = address.service
+    if address.is_http and not (service and service.serves_http):
+        return []
+    if service:
+        return [address] if address.port else _at_usual_port(settings, key, address, service)
+    if address.port:
+        return [address] if address.is_database or (key.is_address and key.category) else []
+    if address.is_database:
+        return assuming(address, *USUAL_DATABASES, _SQL_SERVER)
+    if key.category is Category.DATABASE and key.meaning is not Meaning.URL:
+        return assuming(address, *USUAL_DATABASES)
+    if key.category:
+        raise Skip("the settings show neither its port nor its protocol")
+    return []
+
+
+def _with_port(settings: Settings, key: Key, address: Address) -> Address:
+    """Return an address with the port from a setting such as `DB_PORT`. Raises Skip."""
+    for name, text in _partners(settings, key, "port", "portnumber", "hostport").items():
+        if port := read_port(text):
+            return address._replace(port=port, partners=(name,))
+        raise Skip("the setting for its port is not a port number")
+    return address
+
+
+def _at_usual_port(
+    settings: Settings, key: Key, address: Address, service: KnownService
+) -> list[Address]:
+    """Return an address with its service's default port, which may depend on TLS."""
+    if service is S3:
+        # Each provider has another one.
+        return []
+    tls_port = service.native.https if service.native else service.tls and service.tls.port
+    if tls_port and tls_settings(settings, key).demands.tls >= Tls.ENCRYPTED:
+        return [address._replace(port=tls_port, uses_tls=True)]
+    return [address._replace(port=service.default_port)]
+
+
+def _with_service(settings: Settings, key: Key, address: Address) -> Address:
+    """Return an address with the service that the port, the name, the driver or the host shows."""
+    named = _BY_PORT.get(address.port or 0) or key.backing_service or backing_service_in(key.name)
+    if named:
+        return address._replace(service=named)
+    if address.is_database or any(word in CATEGORIES for word in key.words):
+        for name, driver in _partners(settings, key, *DRIVER_ENDINGS, "conn", "").items():
+            if services := [known for known in products_in(driver) if known in BACKING_SERVICES]:
+                return address._replace(service=services[0], partners=(*address.partners, name))
+    return address._replace(service=_service_with_two_signs(key, address))
+
+
+def _service_with_two_signs(key: Key, address: Address) -> KnownService | None:
+    """Many things have a product in their name, so a host or a shared port is not enough."""
+    by_host = backing_service_in(address.host.partition(".")[0])
+    by_port = _BY_SHARED_PORT.get(address.port or 0)
+    if by_host and (address.port in by_host.shared_ports or by_host in products_in(key.name)):
+        return by_host if address.port in (None, *by_host.shared_ports) else None
+    if by_port in products_in(key.name):
+        return by_port
+    return (by_host or by_port) if key.category or address.is_database else None
+
+
+def _partners(settings: Settings, key: Key, *endings: str) -> dict[str, str]:
+    """Return the settings for the same connection that have one of these endings, and a value."""
+    names = settings.named(start + ending for start in key.connections for ending in endings)
+    return {name: settings.values[name] for name in names if settings.values[name]}
 
 
 def _shows_its_kind(address: Address) -> bool:
@@ -156,17 +178,9 @@ def _shows_its_kind(address: Address) -> bool:
     return bool(address.service) or address.is_database or address.is_http or has_known_port
 
 
-def _at_default_ports(address: Address, *services: KnownService) -> list[Address]:
+def assuming(address: Address, *services: KnownService) -> list[Address]:
+    """Return an alternative for each service, at the address's port or else at the default."""
     return [
-        address._replace(service=known, port=known.default_port, is_assumed=True)
+        address._replace(service=known, port=address.port or known.default_port, is_assumed=True)
         for known in services
     ]
-
-
-def _letters(name: str) -> str:
-    return name.lower().replace("_", "").replace(".", "").replace("-", "")
-
-
-def _unquoted(value: str) -> str:
-    is_quoted = value.startswith(("'", '"')) and value.endswith(value[0])
-    return value[1:-1] if is_quoted else value

@@ -1,6 +1,6 @@
 """Find the addresses in a value: a connection string, URLs in a longer text, or a list of hosts.
 
-`connections` reads each string. Only hosts and ports leave this module. If a part of a password
+`connections` reads each string. An address has only a host and a port. If a part of a password
 could pass for a host, the value counts as unreadable.
 """
 
@@ -31,6 +31,7 @@ _SOCKET = "it names a Unix socket"
 _TLS_TRANSPORTS = ("tls", "ssl", "sasl_ssl")
 _TRANSPORTS = ("tcp", "plaintext", "sasl_plaintext", *_TLS_TRANSPORTS)
 _WEB = ("http", "https")
+GENERAL_SCHEMES = (*_WEB, *_TRANSPORTS)
 # JDBC has its credentials in parameters, as in `jdbc:mysql://db/shop?user=a@b`, or elsewhere.
 _JDBC_WITHOUT_USERINFO = r"jdbc:\w+://[^@?/]+/[\w-]*(?:\?|$)"
 # The position before `SCHEME://`, at the start of a value or after a separator.
@@ -52,6 +53,7 @@ class Address(NamedTuple):
     has_path: True if an HTTP URL has a path.
     is_assumed: True if the service is only one of several that the host may run.
     is_srv: True if the host is the name of MongoDB's SRV record.
+    partners: the names of the other settings that have shown its port or its service.
     option: the position of the option that names the host, in a value such as that of JAVA_OPTS.
     """
 
@@ -64,6 +66,7 @@ class Address(NamedTuple):
     uses_tls: bool = False
     is_srv: bool = False
     is_assumed: bool = False
+    partners: tuple[str, ...] = ()
     option: int = 0
 
 
@@ -72,12 +75,34 @@ def addresses_in(value: str) -> list[Address]:
     form = kind_of(value).format
     if "://" not in value or form is Format.DOTNET:
         return _in_list(value) if form is Format.BARE else _in_string(value)
+    if _is_prose(value):
+        raise Skip(UNREADABLE)
     options = re.split(r"\s-", value) if value.startswith("-") else [value]
     return [
         address._replace(option=position)
         for position, option in enumerate(options)
         for address in _in_urls(option)
     ]
+
+
+def _is_prose(value: str) -> bool:
+    """Return True if a plain word is beside each URL, as in `Stop using redis://old:6379`."""
+    for line in value.splitlines():
+        words = ["", *line.split(), ""]
+        for before, word, after in zip(words, words[1:], words[2:], strict=False):
+            is_argument = before.startswith("-") or word.startswith("-")
+            has_plain_word = before.rstrip(",.").isalpha() or after.rstrip(",.").isalpha()
+            if "://" in word and (is_argument or not has_plain_word):
+                return False
+    return True
+
+
+def strings_in(value: str) -> list[str]:
+    """Return the URLs in a list of them, which may be in JSON, or else only the value itself."""
+    if value.startswith(('["', "['")):
+        return [item.strip("\"' ") for item in re.split("(?<=[\"']) *,", value[1:-1])]
+    urls = re.split(r", *(?=\w+://)", value)
+    return urls if re.match(r"\w+://", value) else [value]
 
 
 def _in_urls(text: str) -> list[Address]:
@@ -112,7 +137,7 @@ def _in_url(text: str) -> list[Address]:
     if "@" not in url and kind.format is not Format.SQL_SERVER:
         # Some drivers for Java write their properties after a semicolon.
         url = url.partition(";")[0]
-    may_be_server = kind.service or kind.scheme in (*_WEB, *_TRANSPORTS) or _service(kind.scheme)
+    may_be_server = kind.service or kind.scheme in GENERAL_SCHEMES or _service(kind.scheme)
     return _in_string(url) if may_be_server else []
 
 

@@ -14,7 +14,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 from service_precheck.system import cleanup, clock, signals
-from service_precheck.targets.groups import AUTO, Group
+from service_precheck.targets.groups import AUTO, Group, settings_used
 from service_precheck.targets.target import Target
 
 from .changes import ChangeFilter
@@ -68,7 +68,7 @@ class Gate:
         reason_to_open: Callable[[], str] | None = None,
     ) -> None:
         self._advise = advise
-        self._notes = root.notes
+        self._notes = [*((AUTO, note) for note in root.notes), *settings_used(root)]
         self._reason_to_open = reason_to_open
         self.settings = settings
         self.begun = clock.monotonic()
@@ -120,8 +120,8 @@ class Gate:
         # Reap children only in the gate's own process. A program that uses the library has other
         # children, which it must reap itself.
         reaping = os.getpid() == 1 and signals.owns_children
-        for note in self._notes:
-            self._report.noted(AUTO, note)
+        for name, note in self._notes:
+            self._report.noted(name, note)
         for leaf in self._tree.leaves:
             for note in leaf.plan.target.notes:
                 self._report.noted(leaf.plan.name, note)

@@ -19,6 +19,14 @@ _LOGIN_OPTIONS = (USER, PASSWORD_FILE, PASSWORD_ENV, MECHANISM)
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Run the probe of a target's scheme, if necessary without credentials. Raises NotReady."""
+    if target.inference is None:
+        return _probe(target, attempt)
+    from service_precheck.probe_steps import inferred  # noqa: PLC0415 only for discovered targets
+
+    return inferred.probe(target, attempt, _probe)
+
+
+def _probe(target: Target, attempt: Attempt) -> Verdict:
     try:
         return target.scheme.probe(target, attempt)
     except NotReady as error:

@@ -14,7 +14,7 @@ from service_precheck.targets.options.security import (
     METADATA_FILE,
     cert_key_option,
 )
-from service_precheck.targets.target import ATTEMPT_TIMEOUT, INTERVAL, SUCCESSES, TIMEOUT, Target
+from service_precheck.targets.target import INTERVAL, SUCCESSES, TIMEOUT, Target
 
 
 def expanded(
@@ -84,7 +84,7 @@ class LeafPlan(NodePlan):
         self.host: Final = target.where()
         self.needed_successes: Final = 1 if once else target[SUCCESSES]
         self.interval: Final = target[INTERVAL]
-        self.attempt_timeout: Final = target[ATTEMPT_TIMEOUT] or target.scheme.attempt_timeout
+        self.attempt_timeout: Final = target.attempt_seconds
         # The timeout does not include the time in `settle`.
         self.longest_attempt: Final = self.attempt_timeout + _settle_seconds(target)
         # Under `not`, a target that refuses the login may still go.

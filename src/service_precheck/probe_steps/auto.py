@@ -12,11 +12,9 @@ from service_precheck.system import threads
 from service_precheck.system.environment import detect_runtime
 from service_precheck.system.files import read_bytes
 from service_precheck.targets.auto import FILE, merged
-from service_precheck.targets.building.guessed import Discovery, discover
-from service_precheck.targets.groups import Group, is_auto, leaves, map_leaves
+from service_precheck.targets.building.guessed import Discovery, discover, settings_behind
+from service_precheck.targets.groups import Group, is_auto
 from service_precheck.targets.target import OPTIONAL
-
-from .lenient import with_lenient_probe
 
 MAX_FILE_BYTES = 256 * 1024
 FILE_TIMEOUT_SECONDS = 5.0
@@ -46,7 +44,7 @@ def discover_here(
         except Skip as reason:
             unreadable[escaped(path)] = escaped(str(reason))
     pod = _own_pod(environment)
-    found = discover({**settings, **environment}, auto, root.members, pod, has_timeout=has_timeout)
+    found = discover(environment, auto, root.members, pod, files=settings, has_timeout=has_timeout)
     return found._replace(skipped=unreadable | found.skipped)
 
 
@@ -61,13 +59,13 @@ def expand(
     found = discover_here(root, environment, optional=optional, has_timeout=has_timeout)
     notes = []
     for node in found.targets:
-        notes.append(f"found {node.name} in {', '.join(next(leaves(node)).found_in)}")
+        notes.append(f"found {node.name} in {', '.join(settings_behind(node))}")
     notes += [f"skipped {name}: {reason}" for name, reason in found.skipped.items()]
     del notes[MAX_NOTES:]
     members = [node for node in root.members if not is_auto(node)]
     if not found.targets:
         notes.append("found no further server to check" if members else NOTHING_FOUND)
-    members += [map_leaves(node, with_lenient_probe) for node in found.targets]
+    members += found.targets
     return root.replace(need=len(members), members=tuple(members), notes=tuple(notes))
 
 

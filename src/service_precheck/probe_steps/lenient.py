@@ -28,13 +28,12 @@ from service_precheck.targets import schemes
 from service_precheck.targets.building.guessed import ignoring, over_tls
 from service_precheck.targets.handshakes import aborted_handshake_hint
 from service_precheck.targets.options.readiness import SRV
-from service_precheck.targets.options.security import INSECURE
-from service_precheck.targets.target import Target
+from service_precheck.targets.options.security import INSECURE, NO_LOGIN
+from service_precheck.targets.target import ATTEMPT_TIMEOUT, SECOND_TRY_SECONDS, Target
 
 # MySQL looks up the client's name before it sends its greeting.
 GREETING_SECONDS = 1.0
-# The time for a second connection, after the scheme's own probe has received nothing.
-SECOND_TRY_SECONDS = 2.0
+_UNCHECKED = "the login was not checked"
 # A working server may give these replies to a stranger.
 _REJECTIONS = TLS_CAUSES | {
     *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.UNSUPPORTED, Cause.FAILED),
@@ -57,28 +56,29 @@ class Guess:
     is_mysql = False
 
 
-def with_lenient_probe(target: Target) -> Target:
-    """Return a copy of a guessed target whose scheme has the probe of this module."""
-    scheme = target.scheme._replace(
-        probe=lambda _, attempt: _probe(target, attempt),
-        attempt_timeout=target.scheme.attempt_timeout + SECOND_TRY_SECONDS,
-    )
-    return target.replace(scheme=scheme)
-
-
-def _probe(target: Target, attempt: Attempt) -> Verdict:
+def probe(target: Target, attempt: Attempt) -> Verdict:
+    """Return the verdict on a target without credentials."""
     verdict = _look(target, attempt)
     if verdict.ready:
-        return verdict
+        says_so = NO_LOGIN in verdict.seen
+        return verdict if says_so else verdict.replace(seen=f"{verdict.seen}; {_UNCHECKED}")
     is_outage = _has_received(attempt, _OUTAGE)
     if verdict.cause in _REJECTIONS and attempt.accepted and not is_outage:
-        seen = f"answers, which is enough for auto: {verdict.seen}"
+        seen = f"{attempt.accepted[0]} answers; {_UNCHECKED}"
+        if verdict.cause is not Cause.AUTH_REQUIRED:
+            seen += f" ({verdict.seen})"
         return Verdict(None, seen, retry_after=verdict.retry_after)
+    # The hints about other replies recommend options that such a target does not have.
+    keeps_hint = not attempt.accepted or verdict.cause is Cause.FORBIDDEN
+    return with_way_out(target, verdict if keeps_hint else verdict.replace(hint=""))
+
+
+def with_way_out(target: Target, verdict: Verdict) -> Verdict:
+    """Return a verdict whose hint shows how to drop the target, if `auto` has found it."""
+    if not target.found_in:
+        return verdict
     hint = f"if the application does not need this server, write {ignoring(target)}"
-    # The hints about other replies recommend options that `auto` does not have.
-    if verdict.hint and (not attempt.accepted or verdict.cause is Cause.FORBIDDEN):
-        hint += f"; otherwise, {verdict.hint}"
-    return verdict.replace(hint=hint)
+    return verdict.replace(hint=f"{hint}; otherwise, {verdict.hint}" if verdict.hint else hint)
 
 
 def _look(target: Target, attempt: Attempt) -> Verdict:
@@ -86,7 +86,7 @@ def _look(target: Target, attempt: Attempt) -> Verdict:
     if target.scheme.name in ("tcp", "tls") or attempt.state(Guess).is_mysql:
         return _check_port(target, attempt, GREETING_SECONDS)
     began = clock.monotonic()
-    verdict = _ask(target, attempt)
+    verdict = ask(target, attempt)
     if aborted_handshake_hint(target, attempt.greetings):
         attempt.state(Guess).is_mysql = True
         return ready(f"{attempt.accepted[0]} answers in the protocol of MySQL")
@@ -107,10 +107,11 @@ def _look(target: Target, attempt: Attempt) -> Verdict:
     return verdict
 
 
-def _ask(target: Target, attempt: Attempt) -> Verdict:
+def ask(target: Target, attempt: Attempt) -> Verdict:
     """Run the scheme's probe within its usual timeout, which leaves time for a second try."""
     deadline = attempt.deadline
-    attempt.deadline = min(deadline, clock.monotonic() + target.scheme.attempt_timeout)
+    seconds = target[ATTEMPT_TIMEOUT] or target.scheme.attempt_timeout
+    attempt.deadline = min(deadline, clock.monotonic() + seconds)
     try:
         return target.scheme.probe(target, attempt)
     except NotReady as error:

@@ -18,7 +18,8 @@ from service_precheck.net.dns.config import DNS_PORT, Config, Files
 from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
-from service_precheck.targets.building.guessed import Discovery
+from service_precheck.targets.auto import LOGIN
+from service_precheck.targets.building.guessed import Discovery, settings_behind
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
 from service_precheck.targets.options.dns import ABSOLUTE, SERVER, TYPE
 from service_precheck.targets.options.proxies import PROXY
@@ -63,14 +64,18 @@ def explained_auto(auto: Target, found: Discovery) -> Iterator[str]:
     yield str(auto)
     for node in found.targets:
         yield _line("found", node.name)
-        yield _line("", f"in {', '.join(next(leaves(node)).found_in)}")
+        yield _line("", f"in {', '.join(settings_behind(node))}")
+        yield from _lines("note", (note for target in leaves(node) for note in target.notes))
     if not found.targets:
         yield _line("found", "nothing; if the addresses are in a file, write auto#file=PATH")
     for name, reason in found.skipped.items():
         yield _line("skipped", f"{name}: {reason}")
     if found.service_links:
         yield _line("skipped", f"{counted(found.service_links, 'variable')} of service links")
-    yield _line("ready proves", "each server answers; the gate sends no credentials")
+    if auto[LOGIN]:
+        yield _line("ready proves", "each server answers, and accepts the login that is shown")
+    else:
+        yield _line("ready proves", "each server answers; the gate sends no credentials")
     yield from _options(auto)
 
 
@@ -123,6 +128,12 @@ def _target(target: Target, files: Files) -> Iterator[str]:
         yield _line("hint", target.unusable.correction)
         return
     yield _line("parts", ", ".join(_parts(target)))
+    if target.inference:
+        yield _line("variables", ", ".join(target.inference.settings))
+    if target.inference and target.inference.is_lenient:
+        yield _line("ready proves", "the server answers; the gate sends no credentials")
+        yield from _schedule(target)
+        return
     # Both texts describe the scheme. An option can weaken or reverse them, as #insecure and #absent
     # do.
     scope = "by default: " if target.given or target.query else ""

@@ -8,7 +8,7 @@ from service_precheck.core.errors import InvalidInput
 from .groups import AUTO, Node, is_auto
 from .masking import mask
 from .target import OPTIONAL, TIMEOUT, Form, Option, Scheme, Target
-from .values import PATH, TEXT
+from .values import FLAG, PATH, TEXT
 
 
 class _Pattern(Option[tuple[str, ...]]):
@@ -20,6 +20,7 @@ class _Pattern(Option[tuple[str, ...]]):
         return mask(text) if set(text) & set("@=?") else text
 
 
+LOGIN = Option("login", FLAG, "also log in to each server, with the application's settings", False)
 IGNORE = _Pattern(
     "ignore", TEXT, "a variable, HOST or HOST:PORT to drop; * is a wildcard", many=True
 )
@@ -45,9 +46,10 @@ SCHEME = Scheme(
     Form.OBJECT,
     _probe,
     proves="the databases, caches, queues and search servers in the environment variables answer",
-    not_proves="that they accept the application's credentials, because the gate sends none",
+    not_proves="that they accept the application's credentials, unless you add #login",
     example="auto#ignore=REDIS_HOST",
     options=(
+        LOGIN,
         IGNORE,
         FILE,
         TIMEOUT.replace(

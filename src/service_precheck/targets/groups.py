@@ -131,6 +131,15 @@ def leaves(node: Node) -> Iterator[Target]:
             yield from leaves(member)
 
 
+def settings_used(root: Group) -> Iterator[tuple[str, str]]:
+    """Yield a name and a note for each `env(NAME)` that uses other variables, too."""
+    names: dict[str, str] = {}
+    for target in leaves(root):
+        if target.inference and target.inference.settings[1:] and not target.found_in:
+            names.setdefault(f"uses {', '.join(target.inference.settings)}", target.name)
+    return ((name, note) for note, name in names.items())
+
+
 def skippable_leaves(node: Node) -> Iterator[Target]:
     """Yield the targets that have `#on-timeout=start`, or are in a group that has it."""
     if may_start_without(node):

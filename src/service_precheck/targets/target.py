@@ -44,6 +44,8 @@ if TYPE_CHECKING:
 # Kubernetes allows these names for environment variables.
 VARIABLE_NAME = "[A-Za-z_.-][A-Za-z0-9_.-]*"
 MAX_TARGET_LENGTH = 65_536
+# A lenient target gets this time for a second connection, if the first one brings no reply.
+SECOND_TRY_SECONDS = 2.0
 # The names and values of options, in the order in which they were written.
 Given = tuple[tuple[str, object], ...]
 T_co = TypeVar("T_co", covariant=True)
@@ -379,6 +381,21 @@ class Scheme(NamedTuple):
 MAX_UNMASKED_LENGTH = 5
 
 
+class Inference(NamedTuple):
+    """How to probe a target that discovery has put together from the application's settings.
+
+    settings: the names of the settings that it has used. The first one has the address.
+    is_lenient: True if any answer is enough, as for plain `auto`.
+    must_show_protocol: True if the server must answer in the scheme's protocol before any login.
+    is_demanding: True if the user's options ask for more than an answer.
+    """
+
+    settings: tuple[str, ...] = ()
+    is_lenient: bool = False
+    must_show_protocol: bool = False
+    is_demanding: bool = False
+
+
 class Target(Immutable):
     """A dependency as the user described it.
 
@@ -392,6 +409,7 @@ class Target(Immutable):
     unusable: the problem with a variable, if `#on-timeout=start` skips it. Such a target has no
         address, and its probe only reports this problem.
     found_in: the settings in which `auto` has found the target; none if the user has written it.
+    inference: set for the targets of `auto`, and for a whole `env(NAME)` that names a server.
     """
 
     def __init__(
@@ -412,6 +430,7 @@ class Target(Immutable):
         notes: tuple[str, ...] = (),
         unusable: InvalidInput | None = None,
         found_in: tuple[str, ...] = (),
+        inference: Inference | None = None,
     ) -> None:
         self.scheme: Final = scheme
         self.host: Final = host
@@ -427,6 +446,7 @@ class Target(Immutable):
         self.notes: Final = notes
         self.unusable: Final = unusable
         self.found_in: Final = found_in
+        self.inference: Final = inference
         found = {*secrets, password.reveal(), *query_secrets(query, scheme.query)}
         if len(user) > MAX_UNMASKED_LENGTH and self.user_may_be_token():
             found.add(user)
@@ -436,8 +456,8 @@ class Target(Immutable):
         return isinstance(other, Target) and self._meaning() == other._meaning()
 
     def _meaning(self) -> dict[str, object]:
-        """Return all fields except those that affect only the output."""
-        for_output = ("apart", "secrets", "notes")
+        """Return the fields that say what the target requires."""
+        for_output = ("apart", "secrets", "notes", "inference")
         return {name: value for name, value in vars(self).items() if name not in for_output}
 
     def __hash__(self) -> int:
@@ -461,6 +481,12 @@ class Target(Immutable):
         if self.fails_at_refusal or self.looks_inside:
             return True
         return any(map(self.is_set, self.scheme.needs_login))
+
+    @property
+    def attempt_seconds(self) -> float:
+        """The timeout of one attempt."""
+        second_try = SECOND_TRY_SECONDS if self.inference and self.inference.is_lenient else 0.0
+        return self[ATTEMPT_TIMEOUT] or self.scheme.attempt_timeout + second_try
 
     @property
     def gone(self) -> tuple[str, ...]:

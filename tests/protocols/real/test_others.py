@@ -17,7 +17,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask
+from tests.helpers.attempts import Ask, ask_with
 from tests.helpers.daemon import Daemon
 from tests.helpers.exim import exim
 from tests.helpers.ports import free_port
@@ -176,8 +176,12 @@ def test_suggestion_for_vault(ask: Ask, tmp_path: Path) -> None:
         (key,) = re.findall("Unseal Key 1: (.+)", keys)
         endpoint = example(("vault.shop.svc:8200", address))
         assert not ask(endpoint).ready
+        assert not ask_with("env(VAULT_ADDR)", **env).ready
         operator("unseal", key)
         server.wait_until(lambda: ask(text).ready)
+        assert ask_with("env(VAULT_ADDR)", **env).ready
+        # Until it is active, even a single server counts as a standby.
+        server.wait_until(lambda: "post-unseal setup complete" in server.log)
         assert ask(endpoint).ready
 
 

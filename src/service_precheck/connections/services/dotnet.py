@@ -126,7 +126,7 @@ def _redis(server: str, given: Parameters) -> Connection:
     uses_tls = given.get("ssl") == "true"
     port = _REDIS_TLS_PORT if uses_tls else None
     if uses_tls and not re.search("tls12|none", given.get("sslprotocols", "none").lower()):
-        given.unsupported += (Unsupported(cannot_honour("sslProtocols=")),)
+        given.unsupported += (Unsupported(cannot_honour("sslProtocols="), is_doubt=True),)
     if "sentinel" in given:
         port = default_port("sentinel")
     return Connection(

@@ -80,11 +80,11 @@ def _take_demands(given: Parameters, *, is_default: bool) -> Demands:
     if not any((uses_tls, is_default, ca, cert, allows_any_certificate, allows_any_name)):
         if False in (allows_any_certificate, allows_any_name):
             problem = "a parameter about certificates turns TLS on in some drivers"
-            given.reject(problem, "add ?tls=true or ?tls=false", unless=Remedy.TLS)
+            given.reject_demand(problem, "add ?tls=true or ?tls=false", unless=Remedy.TLS)
         return Demands()
     if given.take("tlscertificatekeyfilepassword") and cert:
         problem = "the gate cannot read a key that has a passphrase"
-        given.reject(problem, "add #cert=PATH with an unencrypted key", unless=Remedy.CERT)
+        given.reject_demand(problem, "add #cert=PATH with an unencrypted key", unless=Remedy.CERT)
     if allows_any_certificate:
         return Demands(Tls.ENCRYPTED, ca, cert=cert)
     return Demands(Tls.VERIFIED_CA if allows_any_name else Tls.VERIFIED, ca, cert=cert)
@@ -95,7 +95,7 @@ def _take_switch(given: Parameters, *synonyms: str) -> bool | None:
     values = {name: given.pop(name.lower()) for name in synonyms if name.lower() in given}
     for name, value in values.items():
         if value not in ("true", "false"):
-            given.reject(f"the value of ?{name}= is unknown", "use true or false")
+            given.reject_demand(f"the value of ?{name}= is unknown", "use true or false")
     if len(set(values.values())) > 1:
-        given.reject(f"{' and '.join(values)} contradict each other", "remove one of them")
+        given.reject_demand(f"{' and '.join(values)} contradict each other", "remove one of them")
     return "true" in values.values() if values else None

@@ -69,7 +69,7 @@ def _take_demands(given: Parameters, host: str) -> Demands:
         given.reject("pymssql does not support this encryption mode", "write encrypt=true")
     if given.take("truststore") and tls is Tls.VERIFIED:
         problem = "the URL names a Java key store, which the gate cannot read"
-        given.reject(problem, "add #ca=PATH with a PEM file", unless=Remedy.CA)
+        given.reject_demand(problem, "add #ca=PATH with a PEM file", unless=Remedy.CA)
     # pymssql checks the host's name. Azure's URLs contain the wildcard for that name.
     name = given.get("hostnameincertificate")
     if tls is not Tls.VERIFIED or name in (host, f"*.{host.partition('.')[2]}"):

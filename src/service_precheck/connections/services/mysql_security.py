@@ -99,7 +99,7 @@ def _take_mode(kind: Kind, given: Parameters, *, has_ca: bool) -> Tls:
 def _take_named_mode(given: Parameters, *, checks_ca: bool) -> Tls:
     name = plain(given.pop("sslmode", ""))
     if name and name not in _TLS:
-        given.reject("the TLS mode is unknown", f"use one of {_MODES}")
+        given.reject_demand("the TLS mode is unknown", f"use one of {_MODES}")
     if name == "required" and checks_ca:
         # With a CA file, some clients check the chain even in this mode.
         return Tls.VERIFIED_CA
@@ -136,7 +136,7 @@ def _take_go_mode(given: Parameters, *, has_ca: bool) -> Tls:
     if not name:
         return Tls.UNSPECIFIED
     if name not in _TLS and not has_ca:
-        given.reject(
+        given.reject_demand(
             "?tls= names a TLS configuration that only the application knows",
             "add #ca=PATH, or #insecure if it accepts any certificate",
             unless=Remedy.CA,
@@ -152,6 +152,6 @@ def _take_prisma_mode(given: Parameters) -> Tls:
 def _reject_key_stores(given: Parameters, tls: Tls) -> None:
     problem = "the URL names a Java key store, which the gate cannot read"
     if given.take("trustcertificatekeystoreurl", "truststore") and tls >= Tls.VERIFIED_CA:
-        given.reject(problem, "add #ca=PATH with a PEM file", unless=Remedy.CA)
+        given.reject_demand(problem, "add #ca=PATH with a PEM file", unless=Remedy.CA)
     if given.take("clientcertificatekeystoreurl", "keystore") and tls is not Tls.OFF:
-        given.reject(problem, "add #cert=PATH with a PEM file", unless=Remedy.CERT)
+        given.reject_demand(problem, "add #cert=PATH with a PEM file", unless=Remedy.CERT)

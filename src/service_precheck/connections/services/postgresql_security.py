@@ -52,12 +52,12 @@ def _default_files(environment: Mapping[str, str]) -> dict[str, str]:
 def _reject_unsupported(given: Parameters, key: str, settings: list[str]) -> None:
     if key.endswith((".pk8", ".der", ".p12", ".pfx")):
         problem = "the gate cannot read the key in ?sslkey=, because it is not a PEM file"
-        given.reject(problem, "add #cert=PATH#key=PATH with PEM files", unless=Remedy.KEY)
+        given.reject_demand(problem, "add #cert=PATH#key=PATH with PEM files", unless=Remedy.KEY)
     for setting in settings:
         error = cannot_honour(setting)
         if setting in libpq.VARIABLES.values():
             error = error._replace(kind=ErrorKind.VARIABLE)
-        given.unsupported += (Unsupported(error),)
+        given.unsupported += (Unsupported(error, is_doubt=True),)
 
 
 def _as_libpq(kind: Kind, given: Parameters) -> dict[str, str]:
@@ -83,7 +83,7 @@ def _take_mode(kind: Kind, given: Parameters) -> str:
     mode, ssl = given.pop("sslmode", "").lower().replace("_", "-"), given.pop("ssl", None)
     if mode:
         if mode not in libpq.MODES:
-            given.reject("the TLS mode is unknown", f"use one of {', '.join(libpq.MODES)}")
+            given.reject_demand("the TLS mode is unknown", f"use one of {', '.join(libpq.MODES)}")
         return mode
     if kind.prefix.startswith("r2dbcs:"):
         return "verify-full"
@@ -97,7 +97,7 @@ def _mode_for_ssl(kind: Kind, ssl: str, given: Parameters) -> str:
     if kind.format in (Format.JDBC, Format.R2DBC):
         return "" if ssl in OFF else "verify-full"
     if ssl not in ("true", "1", "false", "0", ""):
-        given.reject("the value of ?ssl= is unknown", "use true or false")
+        given.reject_demand("the value of ?ssl= is unknown", "use true or false")
     # libpq would accept any certificate, but node-postgres and Ecto do not.
     return "disable" if ssl in OFF else "verify-full"
 

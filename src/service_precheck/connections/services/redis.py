@@ -39,7 +39,7 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     if not uses_tls and (names := [name for name in _ABOUT_TLS if given.get(name)]):
         # With such a URL, redis-py raises an error, and Celery's broker client uses TLS.
         advice = "start the URL with rediss, or remove the parameter"
-        given.reject(f"?{names[0]}= needs TLS", advice)
+        given.reject_demand(f"?{names[0]}= needs TLS", advice)
     user, password = given.take("username"), Password(given.take("password"))
     connection = found._replace(
         scheme="rediss" if uses_tls else "redis",

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
+from service_precheck.targets.options.readiness import DATABASE
 from service_precheck.targets.options.security import MECHANISM
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, TEXT, choice
@@ -14,7 +15,14 @@ from . import messages
 QUEUE = Option("queue", TEXT, "a queue that must exist", many=True)
 EXCHANGE = Option("exchange", TEXT, "an exchange that must exist", many=True)
 ALARMS = Option("alarms", FLAG, "wait while a memory or disk alarm blocks publishers", False)
-OPTIONS = (*security.CREDENTIAL_OPTIONS, security.ON_AUTH_REFUSED, QUEUE, EXCHANGE, ALARMS)
+OPTIONS = (
+    *security.CREDENTIAL_OPTIONS,
+    security.ON_AUTH_REFUSED,
+    DATABASE.replace(meaning="the vhost to use instead of the one in the URL or in the settings"),
+    QUEUE,
+    EXCHANGE,
+    ALARMS,
+)
 TLS_ONLY = (
     MECHANISM.replace(
         kind=choice("plain", "external"),

@@ -21,6 +21,7 @@ from service_precheck.probe_steps import connections
 from service_precheck.probe_steps.fetch import fetch
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY
+from service_precheck.targets.options.readiness import DATABASE, missing_database_hint
 from service_precheck.targets.options.schema import TABLE
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
@@ -81,7 +82,8 @@ def _explain(response: http1.Response, body: bytes, *, logged_in: bool) -> NotRe
         seen = f"{response.peer} returned {http1.first_line(error[0])}"
         if cause == Cause.AUTH_REFUSED and not logged_in:
             return blocked(Cause.AUTH_REQUIRED, seen, f"add {security.LOGIN}")
-        return blocked(cause, seen)
+        is_missing = cause == Cause.NO_SUCH_DATABASE
+        return blocked(cause, seen, missing_database_hint("system") if is_missing else "")
     if response.status == 200 and response.header("x-clickhouse-server-display-name"):
         hint = "write a SELECT without FORMAT that returns less than 64 KiB"
         return blocked(Cause.NOT_READY, f"{seen} without a usable result", hint)
@@ -111,6 +113,7 @@ SCHEMES = (
         causes=(*dict.fromkeys(_CAUSES.values()), Cause.AUTH_REQUIRED, Cause.NOT_READY),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=(
+            DATABASE,
             TABLE.replace(meaning="a table that the user can read: [DATABASE.]NAME"),
             QUERY,
             *security.CREDENTIAL_OPTIONS,

@@ -12,7 +12,7 @@ from service_precheck.connections.services import mongodb
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
-from service_precheck.targets.options.readiness import MIN_MEMBERS, ROLE, SRV
+from service_precheck.targets.options.readiness import DATABASE, MIN_MEMBERS, ROLE, SRV
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import TEXT, ValueKind, choice
 
@@ -26,6 +26,7 @@ REPLICA_SET = Option(
 OPTIONS = (
     *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
+    DATABASE.replace(meaning="the database that has the user, unless the URL has ?authSource="),
     security.MECHANISM.replace(
         kind=ValueKind("NAME", choice(*mongodb.MECHANISMS).read),
         meaning="the login mechanism, as in ?authMechanism=; the gate logs in only with SCRAM "

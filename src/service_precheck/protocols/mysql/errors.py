@@ -6,6 +6,7 @@ See "Server Error Message Reference" in MySQL's documentation, and "Error Codes"
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
+from service_precheck.targets.options.readiness import missing_database_hint
 from service_precheck.targets.options.security import USER_ALONE
 
 from .client import ServerError
@@ -48,6 +49,7 @@ _HINTS = {
     1040: "raise max_connections, or close connections that nobody uses",
     1044: "run GRANT SELECT ON DATABASE.* TO USER; a missing database gives the same error",
     1046: "add the database to the target: mysql://HOST/DATABASE",
+    1049: missing_database_hint("information_schema"),
     1047: "add #galera to see the node's state in its cluster",
     1129: (
         "run FLUSH HOSTS (MariaDB) or TRUNCATE TABLE performance_schema.host_cache (MySQL), "

@@ -13,7 +13,7 @@ from service_precheck.probe_steps.migrations.needs import (
     with_migration_table,
 )
 from service_precheck.targets.options import security
-from service_precheck.targets.options.readiness import MAX_LAG, ROLE
+from service_precheck.targets.options.readiness import DATABASE, MAX_LAG, ROLE
 from service_precheck.targets.options.schema import (
     COLUMN,
     MIGRATION,
@@ -60,6 +60,7 @@ OPTIONS = (
     AWS_IAM,
     AWS_REGION,
     security.ON_AUTH_REFUSED,
+    DATABASE,
     ROLE.replace(
         meaning="primary: the server takes writes; replica: it replicates from another server"
     ),

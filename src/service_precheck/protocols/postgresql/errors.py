@@ -12,6 +12,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
+from service_precheck.targets.options.readiness import missing_database_hint
 
 from .client import ServerError
 
@@ -92,6 +93,8 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
     means that the error comes from the user's own query.
     """
     cause, hint = _cause_and_hint(error, tls_off)
+    if cause is Cause.NO_SUCH_DATABASE:
+        hint = missing_database_hint("postgres")
     seen = f"{error.peer} returned {error}"
     # A query with a wrong name in it does not prove that its rows are gone.
     is_missing = cause == Cause.MISSING_OBJECT

@@ -8,7 +8,7 @@ from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
 from service_precheck.probe_steps.migrations.needs import MIGRATION_OPTIONS, with_migration_table
 from service_precheck.targets.options import security
-from service_precheck.targets.options.readiness import MAX_LAG, ROLE
+from service_precheck.targets.options.readiness import DATABASE, MAX_LAG, ROLE
 from service_precheck.targets.options.schema import (
     COLUMN,
     MIGRATION,
@@ -61,6 +61,7 @@ CHANNEL_BINDING = Option(
 OPTIONS = (
     ROLE,
     MAX_LAG,
+    DATABASE,
     TABLE,
     COLUMN,
     PRIVILEGE,

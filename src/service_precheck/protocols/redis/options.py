@@ -8,7 +8,7 @@ from service_precheck.core.errors import InvalidInput
 from service_precheck.core.secrets import Password, keep_secret
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
-from service_precheck.targets.options.readiness import IS_SENTINEL, LINK, ROLE, SENTINEL
+from service_precheck.targets.options.readiness import DATABASE, IS_SENTINEL, LINK, ROLE, SENTINEL
 from service_precheck.targets.target import AnyOption, Option, Target
 from service_precheck.targets.values import FLAG, SECRET_PATH, TEXT, VARIABLE, ValueKind
 
@@ -31,6 +31,7 @@ SENTINEL_PASSWORD = Option(
 OPTIONS = (
     *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
+    DATABASE,
     ROLE.replace(meaning="primary: the server takes writes; replica: it follows a primary"),
     LINK,
     CLUSTER,

@@ -15,7 +15,7 @@ from service_precheck.targets.templates.template import OptionTemplate
 from service_precheck.targets.values import FLAG
 
 # Drivers have parameters with the names of these options.
-_ALSO_PARAMETERS = ("description", "insecure", "interval", "name", "timeout", "tls")
+_ALSO_PARAMETERS = ("database", "description", "insecure", "interval", "name", "timeout", "tls")
 _SERVER_ROLES = ("master", "primary", "replica", "secondary", "slave", "standby")
 # The values of these options may contain any text, such as a URL with a query.
 _FREE_TEXT = ("arg", "body", "contains", "expect", "expect-header", "json", "matches", "query")

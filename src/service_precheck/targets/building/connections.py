@@ -6,7 +6,7 @@ The user's own options always replace those that follow from the connection.
 import re
 from collections.abc import Iterator
 
-from service_precheck.connections.connection import Connection, Failover, Remedy
+from service_precheck.connections.connection import Connection, Failover, Remedy, Unsupported
 from service_precheck.connections.hosts import NO_HOST, Host
 from service_precheck.connections.parameters import listed
 from service_precheck.core.errors import ErrorKind, UsageError, invalid, labelled
@@ -15,6 +15,7 @@ from service_precheck.core.secrets import Secrets
 from service_precheck.net.addresses import is_address, one_spelling
 from service_precheck.targets.advice import misplaced
 from service_precheck.targets.groups import GROUP_OPTION_NAMES, Group, GroupKind, Node
+from service_precheck.targets.options.readiness import DATABASE
 from service_precheck.targets.options.security import (
     AWS_IAM,
     CA,
@@ -33,13 +34,18 @@ from . import demands
 
 # Each host becomes a target with its own copy of the secrets.
 MAX_HOSTS = 1000
+_PASSWORD_OPTIONS = (PASSWORD_ENV, PASSWORD_FILE, AWS_IAM)
 # One of these options replaces a setting that the gate does not support.
 _REMEDIES = {
     Remedy.CA: (CA, INSECURE),
     Remedy.CERT: (CERT,),
     Remedy.KEY: (KEY,),
     Remedy.TLS: (TLS,),
+    Remedy.TLS_MODE: (CA, INSECURE, TLS),
     Remedy.USER: (USER,),
+    Remedy.PASSWORD: _PASSWORD_OPTIONS,
+    Remedy.DATABASE: (DATABASE,),
+    Remedy.SETTING: (),
 }
 
 
@@ -50,6 +56,9 @@ def targets_for(connection: Connection, written: Target) -> Node:
     connection = connection._replace(demands=demands.overridden(connection.demands, written))
     with labelled(kind=ErrorKind.PARAMETER):
         _reject_unsupported(connection, written)
+    if written.has(DATABASE):
+        connection = connection._replace(database=written[DATABASE], creates_database=False)
+        written = written.without(DATABASE)
     target = _with_settings(connection, _with_address(connection, written))
     with labelled(kind=ErrorKind.HOST):
         return _for_each_host(connection, target)
@@ -80,10 +89,26 @@ def divided(given: Given) -> tuple[Given, Given]:
     return of_group, tuple(pair for pair in given if pair[0] not in GROUP_OPTION_NAMES)
 
 
+def doubt_about(connection: Connection, written: Target) -> Unsupported | None:
+    """Return the reason to send no password, if the connection has no other error before it."""
+    if unresolved := _unresolved(connection, written):
+        return unresolved if unresolved.is_doubt else None
+    connection = connection._replace(demands=demands.overridden(connection.demands, written))
+    error = next(demands.errors(connection, written.scheme), None)
+    return error and Unsupported(error, is_doubt=True)
+
+
+def _unresolved(connection: Connection, written: Target) -> Unsupported | None:
+    """Return the first unsupported setting that none of the user's options replaces."""
+    for setting in connection.unsupported:
+        if setting.unless is None or not any(map(written.has, _REMEDIES[setting.unless])):
+            return setting
+    return None
+
+
 def _reject_unsupported(connection: Connection, written: Target) -> None:
-    for error, remedy in connection.unsupported:
-        if remedy is None or not any(map(written.has, _REMEDIES[remedy])):
-            raise UsageError(error)
+    if unresolved := _unresolved(connection, written):
+        raise UsageError(unresolved.error)
     misplaced.reject_in_connection(connection, written.scheme)
     if errors := list(demands.errors(connection, written.scheme)):
         raise UsageError(*errors)
@@ -106,7 +131,7 @@ def _with_address(connection: Connection, target: Target) -> Target:
     reject_password_in(path, scheme)
     user = connection.user or ("" if target.has(USER) else connection.default_user)
     password = connection.password
-    if not password and not _names_password(target):
+    if not password and not names_password(target):
         password = connection.default_password
     return target.replace(user=user, password=password, path=path, query=connection.query)
 
@@ -119,19 +144,21 @@ def reject_password_in(path: str, scheme: Scheme) -> None:
         raise invalid(problem, f"{advice}; only a ? starts the parameters of a URL", part=path)
 
 
-def _names_password(target: Target) -> bool:
-    return any(map(target.has, (PASSWORD_ENV, PASSWORD_FILE, AWS_IAM)))
+def names_password(target: Target) -> bool:
+    """Return True if an option of a target supplies the password."""
+    return any(map(target.has, _PASSWORD_OPTIONS))
 
 
 def _with_settings(connection: Connection, written: Target) -> Target:
     """Return the target with the options and the notes that follow from the connection."""
     target = demands.honouring(connection.demands, written)
     target = target.with_default(UNIX_SOCKET, connection.socket)
+    target = target.with_default(PASSWORD_FILE, connection.password_file)
     if target.scheme.follow:
         target = target.scheme.follow(target, connection)
     notes = list(connection.notes)
     variable = connection.password_variable
-    if variable and target.login_user and not (target.password or _names_password(target)):
+    if variable and target.login_user and not (target.password or names_password(target)):
         target = target.with_default(PASSWORD_ENV, variable)
         notes.append(f"the target has no password, so it uses {variable}")
     if ignored := [parameter for parameter in connection.unknown if parameter.value]:

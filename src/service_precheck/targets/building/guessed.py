@@ -1,17 +1,22 @@
 """Build the targets for the servers that `discovery` finds, with the options of `auto`."""
 
 from collections.abc import Collection, Iterable, Mapping
+from functools import partial
 from typing import NamedTuple
 
 from service_precheck.catalogue.lookup import service_named
-from service_precheck.connections.connection import Connection
-from service_precheck.discovery import guesses
+from service_precheck.connections.connection import Unsupported
+from service_precheck.core.errors import UsageError
+from service_precheck.discovery import guesses, logins
+from service_precheck.discovery.settings import Settings, shown
 from service_precheck.discovery.values import Address
 from service_precheck.net.addresses import one_spelling
-from service_precheck.targets.auto import IGNORE
-from service_precheck.targets.groups import Group, GroupKind, Node, is_auto, leaves
+from service_precheck.targets.auto import IGNORE, LOGIN
+from service_precheck.targets.groups import Node, is_auto, leaves, map_leaves
 from service_precheck.targets.target import ON_TIMEOUT, OPTIONAL, TIMEOUT, Given, Target, quoted
+from service_precheck.targets.templates.template import Phrase, TargetTemplate
 
+from . import inferred
 from .tree import Builder
 from .variables import Variables
 
@@ -24,7 +29,7 @@ CACHE_TIMEOUT_SECONDS = 60.0
 
 
 class Discovery(NamedTuple):
-    """The result for `auto`. It contains no part of any value but hosts and ports.
+    """The result for `auto`. Without `#login`, it contains only hosts and ports.
 
     targets: a target or an `any` group for each server. `Target.found_in` has the evidence.
     skipped: the reason for each setting that seems to be about a server, but yields no target.
@@ -37,24 +42,41 @@ class Discovery(NamedTuple):
 
 
 def discover(
-    values: Mapping[str, str],
+    environment: Mapping[str, str],
     auto: Target,
     written: Iterable[Node],
     pod: Collection[str] | None,
     *,
+    files: Mapping[str, str] | None = None,
     has_timeout: bool = False,
 ) -> Discovery:
     """Return the targets for the backing services in some settings. This raises no errors.
 
     `auto` has the user's options, and the `written` targets replace the guesses for their servers.
     `pod` contains the name and the addresses of the application's pod, or is None outside a pod.
+    `files` has the settings from `#file=`, which the variables replace.
     `has_timeout` means that the whole wait has a timeout, which replaces the default ones.
     """
     targets = (leaf for node in written if not is_auto(node) for leaf in leaves(node))
     explicit = {(one_spelling(host), port) for target in targets for host, port in target.hosts}
-    found = guesses.search(values, auto[IGNORE], explicit, pod)
-    nodes = tuple(_node(guess, _options(guess, auto, has_timeout)) for guess in found.guesses)
-    return Discovery(nodes, found.skipped, found.service_links)
+    settings = Settings({**(files or {}), **environment})
+    found = guesses.search(settings, auto[IGNORE], explicit, pod)
+    nodes = []
+    for guess in found.guesses:
+        if auto[LOGIN]:
+            server = _with_login(guess, settings, environment)
+        else:
+            server = inferred.without_login(guess.addresses)
+        nodes.append(_node(guess, server, _options(guess, auto, has_timeout)))
+    return Discovery(tuple(nodes), found.skipped, settings.service_links)
+
+
+def settings_behind(node: Node) -> tuple[str, ...]:
+    """Return the names of the settings that have supplied a target or a group."""
+    names: list[str] = []
+    for target in leaves(node):
+        names += target.found_in + (target.inference.settings if target.inference else ())
+    return tuple(dict.fromkeys(names))
 
 
 def ignoring(target: Target) -> str:
@@ -69,7 +91,8 @@ def over_tls(target: Target) -> Target:
     if service and (service.negotiates_tls or target.scheme.option("tls-first")):
         # Its probe would begin in plain text, even with `#tls`.
         service = None
-    return _target(guesses.connection_to(Address(target.host, target.port, service, uses_tls=True)))
+    address = Address(target.host, target.port, service, uses_tls=True)
+    return next(leaves(inferred.without_login([address])))
 
 
 def _options(guess: guesses.Guess, auto: Target, has_timeout: bool) -> Given:
@@ -82,13 +105,21 @@ def _options(guess: guesses.Guess, auto: Target, has_timeout: bool) -> Given:
     return (TIMEOUT.name, timeout), (ON_TIMEOUT.name, "start")
 
 
-def _node(guess: guesses.Guess, options: Given) -> Node:
-    targets = tuple(_target(one).replace(found_in=guess.settings) for one in guess.connections)
-    if len(targets) > 1:
-        return Group(GroupKind.ANY, 1, targets, options)
-    return targets[0].replace(given=targets[0].given + options)
+def _node(guess: guesses.Guess, server: Node, options: Given) -> Node:
+    found_in = tuple(map(shown, guess.settings))
+    node = map_leaves(server, lambda target: target.replace(found_in=found_in))
+    return node.replace(given=node.given + options)
 
 
-def _target(connection: Connection) -> Target:
-    (target,) = leaves(Builder(Variables({}), probed=False).from_connection(connection, {}))
-    return target
+def _with_login(guess: guesses.Guess, settings: Settings, environment: Mapping[str, str]) -> Node:
+    """Return the targets that log in to a server. A problem with a value only prevents that."""
+    server = logins.for_guess(settings, guess)
+    if server is None:
+        return inferred.without_login(guess.addresses)
+    builder = Builder(Variables(settings.exact), probed=True)
+    check = partial(builder.checked, template=TargetTemplate("", Phrase(), ()))
+    is_variable = server.setting in environment
+    try:
+        return inferred.for_server(server, (), builder.variables, check, is_variable=is_variable)
+    except UsageError as error:
+        return inferred.withholding(server, Unsupported(error.errors[0]), is_variable=is_variable)

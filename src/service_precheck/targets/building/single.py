@@ -126,16 +126,22 @@ def for_connection(
     connection: Connection, options: Sequence[OptionTemplate], variables: Variables
 ) -> Node:
     """Return the target or group for a connection. Its scheme has not yet checked it."""
-    if connection.scheme:
-        written = _written(_load(connection.scheme), options, variables)
-    elif connection.unsupported:
-        raise UsageError(connection.unsupported[0].error)
-    else:
-        # Check a connection if there is a port, else look up the name.
-        name = "tcp" if any(host.port for host in connection.hosts) else "dns"
-        written = _written(_load(name), options, variables).replace(bare=True)
+    written = written_for(connection, options, variables)
     with blaming_plugin(written.scheme):
         return targets_for(connection, written)
+
+
+def written_for(
+    connection: Connection, options: Sequence[OptionTemplate], variables: Variables
+) -> Target:
+    """Return a target with only the scheme of a connection, and the user's options."""
+    if connection.scheme:
+        return _written(_load(connection.scheme), options, variables)
+    if connection.unsupported:
+        raise UsageError(connection.unsupported[0].error)
+    # Check a connection if there is a port, else look up the name.
+    name = "tcp" if any(host.port for host in connection.hosts) else "dns"
+    return _written(_load(name), options, variables).replace(bare=True)
 
 
 def _written(scheme: Scheme, options: Sequence[OptionTemplate], variables: Variables) -> Target:

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping
+from functools import partial
 
 from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import UsageError, invalid, labelled
@@ -58,9 +59,9 @@ class Builder:
         The values are not percent-encoded. A flag has the value None.
         """
         template = TargetTemplate("", Phrase(), option_templates(options))
-        return self._checked(for_connection(connection, template.options, self.variables), template)
+        return self.checked(for_connection(connection, template.options, self.variables), template)
 
-    def _checked(self, node: Node, template: TargetTemplate) -> Node:
+    def checked(self, node: Node, template: TargetTemplate) -> Node:
         """Return the targets for one template, after their schemes have checked them."""
 
         def finished(target: Target) -> Target:
@@ -74,7 +75,13 @@ class Builder:
     def _target(self, template: TargetTemplate, *, may_skip: bool) -> Node:
         environment = self.variables.values if self.probed else {}
         try:
-            return self._checked(read_single(template, self.variables, environment), template)
+            if template.whole_variable:
+                from . import inferred  # noqa: PLC0415 other targets do not need discovery
+
+                check = partial(self.checked, template=template)
+                if node := inferred.for_variable(template, self.variables, environment, check):
+                    return node
+            return self.checked(read_single(template, self.variables, environment), template)
         except UsageError as error:
             return self._skipped(template, error, may_skip=may_skip)
 

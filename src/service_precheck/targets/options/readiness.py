@@ -1,8 +1,11 @@
 """The options that say when a server is ready, and that code outside its protocol reads."""
 
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import DURATION, FLAG, NUMBER, TEXT, choice
+from service_precheck.targets.values import DURATION, FLAG, LINE, NUMBER, TEXT, choice
 
+DATABASE = Option(
+    "database", LINE, "the database to use instead of the one in the URL or in the settings", ""
+)
 ROLE = Option(
     "role",
     choice("primary", "replica"),
@@ -45,3 +48,11 @@ VOTERS = Option(
 MIN = Option("min", NUMBER, "how many endpoints or selected objects must be ready")
 ABSENT = Option("absent", FLAG, "ready when the object is gone", False)
 SETTLE = Option("settle", DURATION, "how long a new connection must stay open")
+
+
+def missing_database_hint(built_in: str) -> str:
+    """Return the hint for a missing database. Every server has the database `built_in`."""
+    return (
+        "check its name, and the job that creates it; if the application creates it, "
+        f"add #database={built_in}"
+    )

@@ -116,6 +116,12 @@ class TargetTemplate(NamedTuple):
         return [*self.address.variables, *in_options]
 
     @property
+    def whole_variable(self) -> str:
+        """The name of the variable if the address is only `env(NAME)`, or else ""."""
+        found = REFERENCE.fullmatch(self.address.written)
+        return found[1] if found else ""
+
+    @property
     def places(self) -> set[Place]:
         """The places of the variables that affect the probe, unlike that in `#name=env(NAME)`."""
         options = (option for option in self.options if option.name not in GROUP_OPTION_NAMES)

@@ -81,6 +81,26 @@ def test_a_ready_server_rejects_the_gate(cause: str, topic: str) -> None:
         expect(snapshot, question, fault, is_ready=True)
 
 
+@pytest.mark.parametrize("target", ["auto#login", "env(DB_HOST)#role=primary"])
+@pytest.mark.parametrize("host", ["api", "db.example.com"])
+def test_the_secret_of_a_discovered_login(target: str, host: str) -> None:
+    """The answer names the one Secret with the password, also for a server outside the cluster."""
+    snapshot = waiting_for_api(f"postgresql://app:***@{host}:80/shop: no [auth-refused]")
+    gate = snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]
+    secrets = {"API_KEY": "keys", "DB_USER": "users", "DB_PASSWORD": "login"}
+    gate["args"] = [target]
+    gate["env"] = [
+        {"name": "DB_HOST", "value": f"{host}:80"},
+        {"name": "DB_TYPE", "value": "postgres"},
+        *(
+            {"name": name, "valueFrom": {"secretKeyRef": {"name": secret, "key": "value"}}}
+            for name, secret in secrets.items()
+        ),
+    ]
+    sentence = ask(snapshot, "web").cause.sentence
+    assert sentence.endswith("; the password in DB_PASSWORD comes from secret/login")
+
+
 def test_the_secrets_of_a_refused_login() -> None:
     """The advice names the Secrets of both sides.
 

@@ -41,10 +41,11 @@ from service_precheck.targets.templates.template import (
     TargetTemplate,
     Template,
     Variable,
+    option_templates,
     walk,
 )
 
-from .guesses import guessed_targets
+from .guesses import at_offered_port, guessed_targets, hides_port, is_inferred, may_hide_login
 from .resolved import ResolvedContainer, as_started
 from .secrets import SecretValue
 
@@ -224,7 +225,7 @@ class _Reader:
         known: list[_Entry] = []
         incomplete: list[Template] = []
         for text, place in self._entries:
-            if set(REFERENCE.findall(text)).isdisjoint(unknown):
+            if set(REFERENCE.findall(text)).isdisjoint(unknown) and not self._may_hide_login(text):
                 known.append((text, place))
                 continue
             try:
@@ -249,8 +250,17 @@ class _Reader:
         urls = tuple(url for one in incomplete for url in _hidden_url(one, variables))
         nodes = (*targets, *partial)
         auto = merged(nodes) if any(map(is_auto, nodes)) else None
-        targets, partly_known = _without_auto(targets), _without_auto(partial)
+        targets, partly_known = self._written(targets), self._written(partial)
         return GateCall(options, targets, tuple(errors), unknown, partly_known, skipped, urls, auto)
+
+    def _written(self, nodes: Iterable[Node]) -> tuple[Node, ...]:
+        """Leave out `auto`, and the assumed ports of `env(DB_HOST)` that its Service lacks."""
+        namespace, stack = self._container.workload.namespace, self._container.stack
+        return tuple(
+            at_offered_port(node, namespace, stack) if is_inferred(node) else node
+            for node in nodes
+            if not is_auto(node)
+        )
 
     def _errors_in_options(self) -> list[InvalidInput]:
         found = (error for error in self._parsed.errors if error.kind is not ErrorKind.UNSET)
@@ -268,6 +278,12 @@ class _Reader:
             return tuple(names)
         may_have = self._container.may_have
         return tuple(name for name in names if may_have(name, as_port=name in ports))
+
+    def _may_hide_login(self, text: str) -> bool:
+        """Return True for `env(DB_HOST)` if variables that we cannot see may belong to it."""
+        spec, names = self._container.spec, _whole_variables(text)
+        may_have_others = not has_gate_image(spec) or self._container.has_hidden_variables
+        return may_have_others and any(may_hide_login(self._container, name) for name in names)
 
     def _is_skipped(self, error: InvalidInput, variables: Variables) -> bool:
         """Return True if the gate would accept the target with this error, and only warn."""
@@ -304,21 +320,57 @@ class _Reader:
             return []
         secrets = self._container.secret_addresses
         targets = [part for part in walk(template) if isinstance(part, TargetTemplate)]
+        if any(hides_port(self._container, target.whole_variable) for target in targets):
+            return []
         revealed = {
             variable.name: secrets[variable.name]
             for target in targets
             for variable in target.address.variables
             if variable.name in secrets and _may_be_host(variable)
         }
-        if isinstance(template, TargetTemplate) and any("://" in url for url in revealed.values()):
-            # This URL has lost its credentials, which options such as `#role=` require.
-            kept = tuple(option for option in template.options if option.name in _ABOUT_WAITING)
-            template = template._replace(options=kept)
-        variables = Variables(self._values | revealed, set(unknown) - revealed.keys())
-        with suppress(UsageError):
-            node = Builder(variables, probed=False).build(template)
-            return [node] if all(leaf.host for leaf in leaves(node)) else []
+        ports = {
+            name: port for name, port in secrets.items() if port.isdecimal() and name not in unknown
+        }
+        variables = Variables(self._values | ports | revealed, set(unknown) - revealed.keys())
+        has_hidden_url = any("://" in url for url in revealed.values())
+        for one in _readings(template, has_hidden_url=has_hidden_url):
+            with suppress(UsageError):
+                node = Builder(variables, probed=False).build(one)
+                return [node] if all(leaf.host for leaf in leaves(node)) else []
         return []
+
+
+def _readings(template: Template, *, has_hidden_url: bool) -> Iterator[Template]:
+    """Yield a template, and then simpler ones. Options such as `#role=` need hidden credentials."""
+    is_target = isinstance(template, TargetTemplate)
+    if not (is_target and has_hidden_url):
+        yield template
+    if is_target and not has_hidden_url:
+        yield template._replace(options=template.options + option_templates({"user": "unknown"}))
+    yield _only_waiting(template)
+
+
+def _only_waiting(template: Template) -> Template:
+    """Return a template whose targets have only the options that decide whether a gate blocks."""
+    if not isinstance(template, TargetTemplate):
+        return template._replace(members=tuple(map(_only_waiting, template.members)))
+    kept = tuple(option for option in template.options if option.name in _ABOUT_WAITING)
+    return template._replace(options=kept)
+
+
+def _whole_variables(text: str) -> list[str]:
+    """Return the names in the targets that are only `env(NAME)`, with or without options."""
+    if not REFERENCE.search(text):
+        return []
+    try:
+        parts = list(walk(read_template(text.strip())))
+    except UsageError:
+        return []
+    return [
+        one.whole_variable
+        for one in parts
+        if isinstance(one, TargetTemplate) and one.whole_variable
+    ]
 
 
 def _may_be_host(variable: Variable) -> bool:
@@ -328,13 +380,12 @@ def _may_be_host(variable: Variable) -> bool:
 
 def _hidden_url(template: Template, variables: Variables) -> list[tuple[str, Target]]:
     """Return the variable and the options of `env(URL)#migration=42`, if the URL is unknown."""
-    whole = isinstance(template, TargetTemplate) and REFERENCE.fullmatch(template.address.written)
+    name = template.whole_variable if isinstance(template, TargetTemplate) else ""
     # MySQL has the same options for migrations.
-    scheme = schemes.built_in("postgresql") if whole and whole[1] in variables.unknown else None
-    if whole and scheme:
+    if name in variables.unknown and (scheme := schemes.built_in("postgresql")):
         with suppress(UsageError):
             given = read_options(template.options, scheme, variables)
-            return [(whole[1], Target(scheme, host=whole[0], bare=True, given=given))]
+            return [(name, Target(scheme, host=f"env({name})", bare=True, given=given))]
     return []
 
 
@@ -348,10 +399,6 @@ def _unset_secrets(entry: _Entry, variables: Variables) -> Iterator[InvalidInput
             for error in variables.missing_secrets(part.options):
                 if error.kind is ErrorKind.UNSET:
                     yield for_display(error._replace(member=part.written), text, place)
-
-
-def _without_auto(nodes: Iterable[Node]) -> tuple[Node, ...]:
-    return tuple(node for node in nodes if not is_auto(node))
 
 
 def _parse(

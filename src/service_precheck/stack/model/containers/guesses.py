@@ -1,15 +1,17 @@
-"""Find the targets of `auto`, as far as the manifests show a container's settings."""
+"""Run discovery for a gate, as far as the manifests show the container's settings."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
 
+from service_precheck.discovery import logins
 from service_precheck.discovery.formats import settings_in
+from service_precheck.discovery.keys import Meaning, key_named
 from service_precheck.discovery.values import Skip
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.targets.auto import FILE
+from service_precheck.targets.auto import FILE, LOGIN
 from service_precheck.targets.building.guessed import discover
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Target
@@ -29,10 +31,49 @@ def guessed_targets(
         with suppress(Skip):
             settings |= settings_in(gate.files.get(path, ""), path)
     # A variable overrides a file, even if the manifests do not show its value.
-    settings |= dict.fromkeys(gate.environment, _UNKNOWN)
-    settings |= gate.expanded()
+    settings |= _variables(gate)
+    # The manifests hide most credentials, and a login does not change the servers.
+    auto = auto.without(LOGIN)
     found = discover(settings, auto, written, gate.workload.pod_names, has_timeout=has_timeout)
     return [at_offered_port(node, gate.workload.namespace, gate.stack) for node in found.targets]
+
+
+def _variables(gate: ResolvedContainer) -> dict[str, str]:
+    return dict.fromkeys(gate.environment, _UNKNOWN) | gate.expanded()
+
+
+def may_hide_login(gate: ResolvedContainer, name: str) -> bool:
+    """Return True if `env(NAME)` may get credentials from variables that we cannot see."""
+    value = gate.variables.get(name, "")
+    if "://" not in value:
+        return True
+    return "@" not in value and logins.for_variable(gate.variables, name, {}) is not None
+
+
+def hides_port(gate: ResolvedContainer, name: str) -> bool:
+    """Return True if the server of `env(DB_HOST)` is unknown, because `DB_PORT` is."""
+    key, values = key_named(name), _variables(gate)
+    ports = (key_named(other) for other in values if values[other] == _UNKNOWN)
+    is_bare = key.names_backing_service and ":" not in values.get(name, "")
+    return is_bare and any(
+        port.meaning is Meaning.PORT and port.connection in key.connections for port in ports
+    )
+
+
+def password_variable(gate: ResolvedContainer, host: str) -> str:
+    """Return the variable whose password discovery sends to a host, or "" if that is unknown."""
+    values = _variables(gate)
+    for name in (name for name in values if host in values[name]):
+        server = logins.for_variable(values, name, {})
+        for connection in server.connections if server else ():
+            if connection.sources.password and host in dict(connection.hosts):
+                return connection.sources.password
+    return ""
+
+
+def is_inferred(node: Node) -> bool:
+    """Return True for the targets of `env(NAME)`. Hidden variables may change their names."""
+    return all(target.inference for target in leaves(node))
 
 
 def at_offered_port(node: Node, namespace: str, stack: Stack) -> Node:

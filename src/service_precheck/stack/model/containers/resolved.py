@@ -191,6 +191,13 @@ class ResolvedContainer:
                 return True
         return any(variable.name == name for variable in self.spec.env)
 
+    @property
+    def has_hidden_variables(self) -> bool:
+        """True if the manifests may set a variable whose value they do not show."""
+        if not all(self._shows_all_keys(entry.source) for entry in self.spec.env_from):
+            return True
+        return any(not isinstance(value, str) for value in self.environment.values())
+
     def _shows_all_keys(self, source: Source | None) -> bool:
         if source is None or source.kind is SourceKind.SECRET:
             return False

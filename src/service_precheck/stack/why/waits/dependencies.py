@@ -17,6 +17,7 @@ from service_precheck.stack.why.answer.steps import Blocker, Blockers, Diagnosis
 from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.attempts import explain_attempt
 from service_precheck.stack.why.clients.causes import IN_OWN_CONTAINER, WRONG_ANSWERS
+from service_precheck.stack.why.clients.passwords import with_password_source
 from service_precheck.stack.why.clients.waiter import FailedAttempt, LiveWaiter
 from service_precheck.stack.why.logs.gate_log import GateLine
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -177,6 +178,8 @@ class Dependencies:
         if steps and line.cause not in IN_OWN_CONTAINER:
             return steps
         if blocker := explain_attempt(self._waiter, attempt):
+            if line.cause is Cause.AUTH_REFUSED and isinstance(blocker, Diagnosis):
+                blocker = with_password_source(self._waiter, target, blocker)
             steps.append(self._with_line(self._step(target, blocker), line))
         return steps
 

@@ -13,7 +13,11 @@ from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.model.containers.gates import GateCall, gate
-from service_precheck.stack.model.containers.guesses import at_offered_port, guessed_targets
+from service_precheck.stack.model.containers.guesses import (
+    at_offered_port,
+    guessed_targets,
+    is_inferred,
+)
 from service_precheck.stack.model.needs.mentions import valid_targets
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject, is_job
@@ -107,7 +111,7 @@ def _without_blockers(
     """Return the step for a gate that still runs, although nothing seems to be in its way."""
     started = StartedContainer(cluster, container)
     passed = [line for line in lines if line.cause is None]
-    pending = list(nodes)
+    pending = _named_as_in(lines, nodes) if lines else list(nodes)
     for line in passed:
         pending = [node for node in pending if not line.is_about(node.name)]
     if pending or not passed:
@@ -175,14 +179,16 @@ def follow(
 ) -> list[Step]:
     """Follow the targets in a gate's spec, and those that only its log shows."""
     dependencies = Dependencies(cluster, container, words, lines)
-    steps = dependencies.follow_all(nodes)
+    named = _named_as_in(lines, nodes)
+    steps = dependencies.follow_all(named)
     call = _call(cluster, container)
-    for line in _only_in_log(lines, nodes):
+    has_other_names = len(named) < len(nodes)
+    for line in _only_in_log(lines, named):
         node = node_in(line)
-        if node and call.auto:
+        if node and (call.auto or has_other_names):
             node = at_offered_port(node, container.pod.namespace, cluster.stack)
         found = dependencies.follow(node, line) if node else dependencies.reported(line)
-        if _starts_without_guesses(call):
+        if _starts_without_guesses(call) and not has_other_names:
             found = [replace(step, is_limited=True) for step in found]
         steps += found
     waiter = LiveWaiter(cluster, container)
@@ -191,6 +197,15 @@ def follow(
         # An unfinished job, such as a migration, explains why a table or a database is missing.
         return [step for step in steps if not _lacks_data(step)]
     return steps
+
+
+def _named_as_in(lines: list[GateLine], nodes: Sequence[Node]) -> list[Node]:
+    """Leave out each `env(NAME)` that has another name in the log, such as one with a user."""
+    return [
+        node
+        for node in nodes
+        if not is_inferred(node) or any(line.is_about(node.name) for line in lines)
+    ]
 
 
 def _only_in_log(lines: list[GateLine], nodes: Sequence[Node]) -> list[GateLine]:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from service_precheck.core.causes import Cause
 from service_precheck.stack.model.api.sources import SourceKind
 from service_precheck.stack.model.containers.gates import read_arguments
+from service_precheck.stack.model.containers.guesses import is_inferred
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
@@ -105,10 +106,16 @@ def _outages(lines: list[GateLine], monitor: LiveContainer, stack: Stack) -> lis
     spec = read_arguments(arguments, monitor.resolved(stack))
     outages = []
     for line in lines:
-        fitting = [node for node in (*spec.targets, *spec.partial) if line.is_about(node.name)]
+        fitting = [node for node in (*spec.targets, *spec.partial) if _is_about(line, node)]
         closest = max(fitting, key=lambda node: len(node.name), default=None)
         outages.append(_Outage(line, closest))
     return outages
+
+
+def _is_about(line: GateLine, node: Node) -> bool:
+    """Hidden variables may change the name of `env(NAME)`, but not its server."""
+    has_server = is_inferred(node) and any(one.where() in line.target for one in leaves(node))
+    return has_server or line.is_about(node.name)
 
 
 def _target_arguments(arguments: list[str]) -> list[str]:

@@ -1,0 +1,297 @@
+"""Return the whole connection to which a setting belongs, with its login and its TLS settings.
+
+There are three steps. `connections` reads the setting's own value, `partners` adds the credentials
+and the database, and `tls` adds the separate demands. `Connection.sources` names every setting that
+took part.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from typing import NamedTuple
+
+from service_precheck.catalogue.lookup import service_named, substitute_for
+from service_precheck.catalogue.rows import Category, KnownService
+from service_precheck.connections import reader
+from service_precheck.connections.connection import Connection, Remedy, Sources, Unsupported
+from service_precheck.connections.demands import Demands, Tls, may_demand
+from service_precheck.connections.formats import url
+from service_precheck.connections.formats.parts import Parts
+from service_precheck.connections.hosts import Host
+from service_precheck.connections.kinds import Format, Kind, kind_of
+from service_precheck.connections.text import Text
+from service_precheck.core.errors import UsageError
+from service_precheck.net.addresses import host_port, one_spelling
+
+from .guesses import Guess, connection_to
+from .keys import Key, key_named, names_scheme, names_service
+from .partners import SERVICES, Partners, doubt
+from .servers import USUAL_DATABASES, assuming, servers_in
+from .settings import Settings, shown
+from .tls import tls_settings
+from .values import GENERAL_SCHEMES, Address, Skip, strings_in
+
+# Quotes, and placeholders such as `${DB_PASSWORD}`, `<%= password %>` or `{{ password }}`.
+_UNFINISHED = r"""\w*\$\{.*\}|\$\(.*\)|<%.*%>|\{\{.*\}\}|%env\(.*\)%|".*"|'.*[']"""
+# The health checks and the queries of Elasticsearch and ClickHouse.
+_ENDPOINT = r"/_|/ping\b|/replicas_status\b|[?&]query="
+
+
+class Server(NamedTuple):
+    """The addresses in a setting, and the connections to them, of which one must work."""
+
+    setting: str
+    addresses: list[Address]
+    connections: list[Connection]
+
+
+def for_variable(
+    values: Mapping[str, str], name: str, environment: Mapping[str, str]
+) -> Server | None:
+    """Return the server that a variable names, or None. `environment` has libpq's variables."""
+    settings = Settings(values, named=name)
+    if settings.values.get(name) != values[name]:
+        # The application may not accept the quotes around the value.
+        return None
+    with suppress(Skip, UsageError):
+        addresses = servers_in(settings, name)
+        if not addresses:
+            return _vault(settings, name)
+        is_one = len({one.service for one in addresses if not one.is_assumed}) < 2
+        if is_one and not any(map(_is_endpoint, addresses)):
+            return _server(settings, name, addresses, environment)
+    return None
+
+
+def _is_endpoint(address: Address) -> bool:
+    """Return True for an HTTP URL that a plain request checks better than we could."""
+    service = address.service
+    if not address.is_http or service is None or service.name in SERVICES:
+        return False
+    return address.has_path or not service.probe
+
+
+def _vault(settings: Settings, name: str) -> Server | None:
+    """Return the catalogue's check for `VAULT_ADDR`. Raises UsageError."""
+    key, substitute = key_named(name), substitute_for("vault")
+    assert substitute
+    if not names_scheme(name, "vault") or kind_of(settings.values[name]).scheme[:4] != "http":
+        return None
+    written = reader.read(Text(settings.values[name]), {})
+    # Other products have a vault, too.
+    is_vault = key.ending.startswith("addr") or written.hosts[0].port == substitute.port
+    if not is_vault or written.path.strip("/") or written.query:
+        return None
+    check = reader.read(Text(substitute.form.format("vault")), {})
+    connection = written._replace(path=check.path, query=check.query, sources=Sources((name,)))
+    if written.scheme == "https":
+        connection = _with_tls(settings, key, connection._replace(demands=Demands(Tls.VERIFIED)))
+    return Server(name, [], [connection._replace(unsupported=written.unsupported)])
+
+
+def for_guess(settings: Settings, guess: Guess) -> Server | None:
+    """Return the login to a server that `auto` has found, or None if no setting has one."""
+    servers = []
+    for name in guess.settings:
+        with suppress(Skip, UsageError):
+            server = _server(settings, name, servers_in(settings, name), settings.exact)
+            at_guess = (_at(guess, connection) for connection in server.connections)
+            if connections := [one for one in at_guess if one.hosts and has_login(one)]:
+                servers.append(Server(name, guess.addresses, connections))
+    if not servers:
+        return None
+    doubts = tuple(_conflicts([server.connections[0] for server in servers]))
+    best = max(_without_parts(servers), key=lambda server: _care(server.connections[0]))
+    connections = [one._replace(unsupported=one.unsupported + doubts) for one in best.connections]
+    return best._replace(connections=connections)
+
+
+def has_login(connection: Connection) -> bool:
+    """Return True if the settings show how to log in, or which primary the sentinels watch."""
+    return bool(connection.sources.password or connection.primary_name)
+
+
+def _at(guess: Guess, connection: Connection) -> Connection:
+    """Return a connection without the hosts that `#ignore=` or another setting rules out."""
+
+    def is_guessed(host: Host) -> bool:
+        places = (place for place in guess.places if place[0] == one_spelling(host.name))
+        return any(host.port in (None, port) for _, port in places)
+
+    return connection._replace(hosts=tuple(filter(is_guessed, connection.hosts)))
+
+
+def _without_parts(servers: list[Server]) -> list[Server]:
+    """Leave out `DB_HOST` beside `DB_URL`, which says the same more exactly."""
+    strings = [server for server in servers if not server.connections[0].is_inferred]
+    prefixes = {key_named(server.setting).prefixes.shared for server in strings}
+    return strings + [
+        one for one in servers if key_named(one.setting).prefixes.shared not in prefixes
+    ]
+
+
+def _care(connection: Connection) -> tuple[object, ...]:
+    """Return a rank for the connections to one server. The strictest one comes last."""
+    remedies = [setting.unless for setting in connection.unsupported]
+    is_complete = not {Remedy.USER, Remedy.PASSWORD}.intersection(remedies)
+    may_demand_more = bool(remedies) or any(may_demand(*one[:2]) for one in connection.unknown)
+    is_exact = not connection.is_inferred
+    return is_complete, may_demand_more, connection.demands.tls, is_exact, bool(connection.database)
+
+
+def _conflicts(connections: list[Connection]) -> Iterator[Unsupported]:
+    """Yield a doubt if some connections to one server have different logins."""
+    names = " and ".join(shown(connection.sources.address[0]) for connection in connections)
+    if len({connection.user for connection in connections if connection.user}) > 1:
+        yield doubt(f"{names} have different users for this server", Remedy.SETTING)
+    elif len({connection.password for connection in connections if connection.password}) > 1:
+        yield doubt(f"{names} have different passwords for this server", Remedy.SETTING)
+
+
+def _server(
+    settings: Settings, name: str, addresses: list[Address], environment: Mapping[str, str]
+) -> Server:
+    """Return the connections for a setting that has these addresses. Raises UsageError."""
+    key, value = key_named(name), settings.values[name]
+    if kind_of(value).format is Format.BARE and "://" not in value:
+        found = _for_hosts(key, addresses, environment)
+    else:
+        texts = [text.outline for text in reader.brokers_in(Text(value))] or strings_in(value)
+        found = [_for_string(text, addresses, environment) for text in texts]
+    sources = Sources((name, *addresses[0].partners)) if addresses else Sources((name,))
+    completed = [_complete(settings, key, one._replace(sources=sources)) for one in found]
+    return Server(name, addresses, completed)
+
+
+def _for_hosts(
+    key: Key, addresses: list[Address], environment: Mapping[str, str]
+) -> list[Connection]:
+    """Return a connection for each service that may be at some hosts."""
+    if key.category is Category.DATABASE and not any(one.service for one in addresses):
+        addresses = [one for address in addresses for one in assuming(address, *USUAL_DATABASES)]
+    services = dict.fromkeys(address.service for address in addresses)
+    return [
+        _inferred([one for one in addresses if one.service is service], "", environment)
+        for service in services
+    ]
+
+
+def _for_string(text: str, addresses: list[Address], environment: Mapping[str, str]) -> Connection:
+    """Return the connection for one URL or connection string. Raises UsageError and Skip."""
+    connection = reader.read(Text(text), environment)
+    hosts = {(one_spelling(host.name), host.port) for host in connection.hosts}
+    own = [one for one in addresses if hosts & {(one.host, one.port), (one.host, None)}]
+    if not own or not connection.scheme:
+        raise Skip("the value contains more than this string")
+    if re.search(_ENDPOINT, f"{connection.path}?{connection.query}"):
+        raise Skip("it is a request, and not the address of a server")
+    service = own[0].service
+    if connection.scheme in GENERAL_SCHEMES or (service and not _has_login_at(own[0])):
+        return _inferred(own, text, environment)
+    return connection
+
+
+def _has_login_at(address: Address) -> bool:
+    """Return False for ClickHouse's native port, and for a scheme that only other tools have."""
+    service = address.service
+    assert service
+    is_native = service.native and address.port in service.native.ports
+    return not is_native and not service.substitutes
+
+
+def _inferred(addresses: list[Address], text: str, environment: Mapping[str, str]) -> Connection:
+    """Return the connection for the hosts of one service. `text` may be their general URL."""
+    first, service = addresses[0], addresses[0].service
+    hosts = tuple(Host(address.host, address.port) for address in addresses)
+    if service and service.name in (*SERVICES, "sentinel") and _has_login_at(first):
+        # The reader knows the service's parameters, and libpq's variables.
+        kind = Kind(Format.URL, service.name)
+        parts = url.split(Text(text.partition("://")[2]), kind) if text else Parts(kind)
+        found = reader.interpret(
+            parts._replace(hosts=tuple(host_port(one.host, one.port or 0) for one in addresses)),
+            environment,
+        )
+        # libpq's password belongs to `PGHOST`.
+        found = found._replace(password_variable="")
+    else:
+        found = connection_to(first._replace(uses_tls=False))
+        if text and found.scheme:
+            written = reader.read(Text(text), {})
+            found = found._replace(user=written.user, password=written.password)
+    found = found._replace(hosts=hosts, is_inferred=True)
+    if first.uses_tls or (service and service.tls and first.port == service.tls.port):
+        return _demanding(found, Demands(Tls.VERIFIED))
+    return found
+
+
+def _complete(settings: Settings, key: Key, connection: Connection) -> Connection:
+    """Return a connection with the fields from its partners."""
+    service = _service_of(connection)
+    known = service and SERVICES.get(service.name)
+    # For other services, a user alone may be a token.
+    if connection.password or connection.default_password or (connection.user and not known):
+        connection = connection._replace(sources=connection.sources._replace(password=key.name))
+    if known:
+        connection = Partners(settings, key).complete(connection, known)
+    if connection.password_variable and connection.user:
+        connection = _with_libpq_password(settings, connection)
+    unsupported = (*connection.unsupported, *_unfinished_fields(connection))
+    return _with_tls(settings, key, connection._replace(unsupported=unsupported))
+
+
+def _unfinished_fields(connection: Connection) -> Iterator[Unsupported]:
+    """Yield a doubt for each field that the application may change before it logs in."""
+    fields = (
+        ("user", connection.user, Remedy.USER),
+        ("password", connection.password.reveal(), Remedy.PASSWORD),
+        ("database", connection.database, Remedy.DATABASE),
+    )
+    for field, text, remedy in fields:
+        if has_login(connection) and re.fullmatch(_UNFINISHED, text):
+            yield doubt(f"the {field} is in quotes, or is only a placeholder", remedy)
+
+
+def _with_libpq_password(settings: Settings, connection: Connection) -> Connection:
+    """Let a URL without a password use PGPASSWORD, unless that is for another server."""
+    if connection.password or connection.password_file:
+        return connection
+    sources = connection.sources._replace(password=connection.password_variable)
+    host = settings.values.get("PGHOST")
+    if not host or one_spelling(host) in {one_spelling(one.name) for one in connection.hosts}:
+        return connection._replace(sources=sources)
+    unclear = doubt("PGPASSWORD belongs to the server in PGHOST", Remedy.PASSWORD)
+    return connection._replace(sources=sources, unsupported=(*connection.unsupported, unclear))
+
+
+def _with_tls(settings: Settings, key: Key, connection: Connection) -> Connection:
+    """Return a connection with the separate TLS settings. They never weaken its own."""
+    found = tls_settings(settings, key, None if connection.is_inferred else connection.demands)
+    # Beside `SHOP_DSN`, `SHOP_TLS_CERT` is more likely the application's own certificate.
+    is_vague = connection.sources.password == key.name and not names_service(key.prefixes.shared)
+    demands = found.demands._replace(cert="", key="") if is_vague else found.demands
+    if found.unknown and not is_vague:
+        problem = f"the gate does not understand the TLS setting {shown(found.unknown[0])}"
+        unsupported = (*connection.unsupported, doubt(problem, Remedy.TLS_MODE))
+        connection = connection._replace(unsupported=unsupported)
+        demands = demands._replace(tls=Tls.VERIFIED)
+    elif not found.names:
+        return connection
+    sources = connection.sources._replace(others=connection.sources.others + found.names)
+    return _demanding(connection._replace(sources=sources), demands)
+
+
+def _demanding(connection: Connection, more: Demands) -> Connection:
+    """Return a connection that has further demands, and the scheme for TLS if there is one."""
+    own, service = connection.demands, _service_of(connection)
+    demands = own._replace(
+        tls=max(own.tls, more.tls),
+        ca=own.ca or more.ca,
+        cert=own.cert or more.cert,
+        key=own.key if own.cert else more.key,
+    )
+    scheme = service.tls.name if service and service.tls else connection.scheme
+    return connection._replace(scheme=scheme, demands=demands)
+
+
+def _service_of(connection: Connection) -> KnownService | None:
+    return service_named(connection.scheme)

@@ -1,0 +1,187 @@
+"""Both forms log in to real servers with separate settings, and agree with the servers' clients."""
+
+from pathlib import Path
+
+import pika.exceptions
+import pytest
+import redis
+
+from tests.helpers import clickhouse
+from tests.helpers.attempts import ask_with
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import Gate, run
+from tests.helpers.tls import Authority
+from tests.monitor.running import until
+from tests.protocols.amqp.server import RabbitMQ
+from tests.protocols.elasticsearch.opensearch_security import SecuredOpenSearch
+from tests.protocols.mongodb.server import MongoDB, client, reads
+from tests.protocols.mysql.mariadb import MariaDB
+from tests.protocols.postgresql.server import PostgreSQL, works
+from tests.protocols.redis.server import NAME, Redis, Sentinel
+from tests.protocols.s3.server import MinIO
+
+PASSWORD = "p@ss/w#rd 17"
+
+
+def login(prefix: str, address: str, **more: str) -> dict[str, str]:
+    """Return the variables for a server. The first one has its address."""
+    values = {"HOST": address, "USER": "app", "PASSWORD": PASSWORD, **more}
+    return {f"{prefix}_{ending}": value for ending, value in values.items()}
+
+
+def cause(variables: dict[str, str]) -> str | None:
+    """Return the cause on which both forms agree. If they are ready, they have logged in."""
+    forms = ("auto#login", f"env({next(iter(variables))})")
+    first, second = (ask_with(form, **variables) for form in forms)
+    assert first.cause == second.cause, (first, second)
+    assert "not checked" not in first.seen + second.seen
+    return first.cause
+
+
+@pytest.mark.smoke
+def test_postgresql(tmp_path: Path) -> None:
+    """The gate waits for the user and for a named database, but not for the default one."""
+    with PostgreSQL() as server:
+        variables = login("POSTGRES", server.address)
+        place = f"host=127.0.0.1 port={server.port} user=app password='{PASSWORD}' dbname="
+        assert (cause(variables), works(f"{place}postgres")) == ("auth-refused", False)
+        server.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
+        assert (cause(variables), works(f"{place}postgres")) == (None, True)
+        assert ask_with("env(POSTGRES_HOST)#role=primary", **variables).ready
+        assert not ask_with("env(POSTGRES_HOST)#role=replica", **variables).ready
+
+        variables["POSTGRES_DB"] = "shop"
+        assert (cause(variables), works(f"{place}shop")) == ("no-such-database", False)
+        assert "#database=postgres" in ask_with("auto#login", **variables).hint
+        assert ask_with("env(POSTGRES_HOST)#database=postgres", **variables).ready
+        server.sql("CREATE DATABASE shop")
+        (tmp_path / "password").write_text(variables.pop("POSTGRES_PASSWORD"))
+        assert cause(variables | {"POSTGRES_PASSWORD_FILE": f"{tmp_path}/password"}) is None
+
+
+def test_postgresql_with_a_false_certificate(authority: Authority) -> None:
+    """The server never sees the user, unless the settings name its authority."""
+    with PostgreSQL("log_connections=on", authority=authority) as server:
+        variables = login("POSTGRES", server.address, SSLMODE="verify-full")
+        assert ask_with("env(POSTGRES_HOST)", **variables).cause == "tls-untrusted"
+        done = run("auto#login", env=variables)
+        assert (done.status, done.stderr.count("the gate does not log in")) == (0, 1)
+        assert "env(POSTGRES_HOST)#ca=PATH" in done.stderr
+        assert '"app"' not in server.log
+        assert cause(variables | {"POSTGRES_SSL_CA": str(authority.file)}) == "auth-refused"
+        assert '"app"' in server.log
+
+
+@pytest.mark.smoke
+def test_mysql() -> None:
+    """A start with the right login costs the server no failed login."""
+    with MariaDB() as server:
+        server.sql(f"CREATE USER app IDENTIFIED BY '{PASSWORD}'", "GRANT ALL ON shop.* TO app")
+        variables = login("MYSQL", server.place)
+        before = server.status("Aborted_connects", "Access_denied_errors")
+        assert cause(variables) is None
+        assert server.status("Aborted_connects", "Access_denied_errors") == before
+        variables["MYSQL_DATABASE"] = "shop"
+        assert cause(variables) == "no-such-database"
+        assert ask_with("env(MYSQL_HOST)#database=information_schema", **variables).ready
+
+
+def test_mysql_at_an_unknown_port() -> None:
+    """While the gate waits, it tries PostgreSQL's protocol only once. MySQL limits such tries."""
+    with MariaDB() as server:
+        server.sql(f"CREATE USER app IDENTIFIED BY '{PASSWORD}'", "GRANT ALL ON shop.* TO app")
+        variables = login("DB", server.host, PORT=str(server.port), NAME="shop")
+        before = int(server.status("Aborted_connects")["Aborted_connects"])
+        with Gate("env(DB_HOST)", env=variables) as gate:
+            until(lambda: int(server.status("Com_change_db")["Com_change_db"]) > 5)
+            server.sql("CREATE DATABASE shop")
+            done = gate.wait()
+        assert done.status == 0
+        assert "uses DB_HOST, DB_PORT, DB_USER, DB_PASSWORD, DB_NAME\n" in done.stderr
+        assert int(server.status("Aborted_connects")["Aborted_connects"]) == before + 1
+
+
+@pytest.mark.smoke
+def test_redis(enter: Enter) -> None:
+    """A separate password completes a URL, and sentinels lead to their primary."""
+    server = enter(Redis())
+    sentinel = enter(Sentinel(server))
+    sentinels = {
+        "REDIS_SENTINEL_NODES": f"sentinel://{sentinel.place}",
+        "REDIS_SENTINEL_MASTER": NAME,
+    }
+    assert cause(sentinels) is None
+    server.tell("CONFIG", "SET", "requirepass", PASSWORD)
+    variables = {"REDIS_URL": f"redis://{server.place}", "REDIS_PASSWORD": PASSWORD}
+    assert (cause(variables), server.client(PASSWORD).ping()) == (None, True)
+    assert cause(variables | {"REDIS_PASSWORD": "wrong"}) == "auth-refused"
+    with pytest.raises(redis.AuthenticationError):
+        server.client("wrong").ping()
+    server.stop()
+    assert cause(sentinels | {"REDIS_PASSWORD": PASSWORD}) is not None
+    assert not ask_with("env(REDIS_HOST)", REDIS_HOST=server.place).ready
+
+
+def test_mongodb() -> None:
+    """As in drivers, the server looks for the user in the named database."""
+    with MongoDB(login=("root", "secret")) as server:
+        variables = login("MONGO", server.place, DB="shop")
+        url = f"mongodb://{server.place}/shop"
+        assert cause(variables) == "auth-refused"
+        with client(url, username="app", password=PASSWORD) as driver:
+            assert not reads(driver)
+        server.add_user("app", PASSWORD, "SCRAM-SHA-256", database="shop")
+        with client(url, username="app", password=PASSWORD) as driver:
+            assert (cause(variables), reads(driver)) == (None, True)
+
+
+def test_rabbitmq(authority: Authority) -> None:
+    """The gate waits for the user and the vhost. It sends no password to a port that needs TLS."""
+    with RabbitMQ(authority=authority) as server:
+        variables = login("RABBITMQ", server.place, VHOST="shop")
+        assert cause(variables) == "auth-refused"
+        with pytest.raises(pika.exceptions.ProbableAuthenticationError):
+            server.connect("app", PASSWORD, "shop")
+        server.vhost("shop")
+        server.user("app", PASSWORD, "shop")
+        assert cause(variables) is None
+        server.connect("app", PASSWORD, "shop").close()
+        variables["RABBITMQ_HOST"] = server.tls_place
+        verdict = ask_with("env(RABBITMQ_HOST)", **variables)
+        assert (verdict.ready, verdict.login_unchecked) == (True, True)
+        assert cause(variables | {"RABBITMQ_SSL_CA_FILE": str(authority.file)}) is None
+
+
+def test_opensearch(authority: Authority) -> None:
+    """An HTTP URL gets the user, the password and the authority from other variables."""
+    with SecuredOpenSearch(authority) as server:
+        variables = login("OPENSEARCH", f"https://{server.place}", CA_CERT=str(authority.file))
+        assert cause(variables) == "auth-refused"
+        server.add("app", PASSWORD)
+        assert cause(variables) is None
+
+
+def test_clickhouse(authority: Authority, tmp_path: Path) -> None:
+    """The gate logs in over HTTP. At the native port, it says that it has not."""
+    with clickhouse.ClickHouse(tmp_path, authority.issue()) as server:
+        server.wait_until(server.works)
+        variables = login("CLICKHOUSE", f"http://127.0.0.1:{server.http}")
+        assert (cause(variables), server.query("SELECT 1", password=PASSWORD)) == (
+            "auth-refused",
+            None,
+        )
+        variables["CLICKHOUSE_PASSWORD"] = clickhouse.PASSWORD
+        assert cause(variables) is None
+        assert cause(variables | {"CLICKHOUSE_DB": "shop"}) == "no-such-database"
+        assert ask_with("env(CLICKHOUSE_HOST)#database=system", **variables).ready
+        variables["CLICKHOUSE_HOST"] = f"127.0.0.1:{server.native}"
+        verdict = ask_with("env(CLICKHOUSE_HOST)", **variables)
+        assert (verdict.ready, "the login was not checked" in verdict.seen) == (True, True)
+
+
+def test_an_object_store() -> None:
+    """A plain request for its address would get the status 403."""
+    with MinIO() as server:
+        variables = {"S3_ENDPOINT": f"http://{server.place}"}
+        until(lambda: ask_with("env(S3_ENDPOINT)/", **variables).cause == "forbidden")
+        until(lambda: ask_with("env(S3_ENDPOINT)", **variables).ready)

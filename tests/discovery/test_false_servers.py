@@ -1,0 +1,68 @@
+"""A server that is not the application's own records what it receives. It gets no password."""
+
+import base64
+
+import pytest
+
+from tests.helpers.attempts import ask_with
+from tests.helpers.fixtures import Enter
+from tests.helpers.sockets import Server, answer, say
+from tests.helpers.tls import TLS, Authority
+
+PASSWORD = "hunter2"
+NEEDS_PASSWORD = b"-NOAUTH Authentication required.\r\n"
+WEB_PAGE = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi"
+
+
+def has_password(server: Server) -> bool:
+    received = b"".join(connection.received for connection in server.connections)
+    return PASSWORD.encode() in received or base64.b64encode(f"app:{PASSWORD}".encode()) in received
+
+
+def settings(prefix: str, server: Server) -> dict[str, str]:
+    values = {"HOST": server.address, "USER": "app", "PASSWORD": PASSWORD}
+    return {f"{prefix}_{ending}": value for ending, value in values.items()}
+
+
+@pytest.mark.parametrize("form", ["auto#login", "env({}_HOST)"])
+@pytest.mark.parametrize("prefix", ["REDIS", "ELASTICSEARCH", "CLICKHOUSE", "RABBITMQ"])
+def test_another_protocol(prefix: str, form: str, enter: Enter) -> None:
+    """The name of the variable may mislead, so the server counts as ready without a login."""
+    server = enter(Server(say(WEB_PAGE)))
+    verdict = ask_with(form.format(prefix), **settings(prefix, server))
+    assert (verdict.ready, verdict.login_unchecked) == (True, True)
+    assert "the login was not checked" in verdict.seen
+    assert not has_password(server)
+
+
+def test_another_protocol_with_an_option(enter: Enter) -> None:
+    """An answer is not enough if the user has asked for more."""
+    server = enter(Server(say(WEB_PAGE)))
+    assert ask_with("env(REDIS_HOST)#role=primary", **settings("REDIS", server)).cause == "protocol"
+    assert not has_password(server)
+
+
+def test_the_right_protocol(enter: Enter) -> None:
+    """The recording shows a password, but only on the second connection."""
+    server = enter(Server(answer(b"\r\n", NEEDS_PASSWORD)))
+    assert not ask_with("auto#login", **settings("REDIS", server)).ready
+    assert [PASSWORD.encode() in one.received for one in server.connections] == [False, True]
+
+
+@pytest.mark.parametrize("setting", [{"REDIS_TLS": "true"}, {"REDIS_TLS_CA_FILE": "/missing"}])
+def test_a_false_certificate(setting: dict[str, str], enter: Enter, authority: Authority) -> None:
+    """`env(NAME)` waits, and `auto#login` opens without a login."""
+    server = enter(Server(say(NEEDS_PASSWORD), tls=TLS(authority.issue())))
+    variables = settings("REDIS", server) | setting
+    assert ask_with("env(REDIS_HOST)", **variables).cause in ("tls-untrusted", "local")
+    verdict = ask_with("auto#login", **variables)
+    assert (verdict.ready, verdict.login_unchecked) == (True, True)
+    assert not has_password(server)
+
+
+@pytest.mark.parametrize("form", ["auto#login", "env(REDIS_HOST)"])
+def test_no_tls(form: str, enter: Enter) -> None:
+    """The application could not use this server either."""
+    server = enter(Server(say(NEEDS_PASSWORD)))
+    assert ask_with(form, **settings("REDIS", server), REDIS_SSL="on").cause == "tls-plaintext"
+    assert not has_password(server)

@@ -1,0 +1,265 @@
+"""`auto#login` and `env(NAME)` turn the application's settings into the same logins."""
+
+from pathlib import Path
+
+import pytest
+
+from bench.logins import FORMS, results
+from service_precheck.core.errors import UsageError
+from service_precheck.engine.plan import expanded
+from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.groups import Node, leaves, may_start_without
+from service_precheck.targets.target import ON_TIMEOUT, TIMEOUT, Target
+from tests.helpers.process import call
+
+LOGIN = "DB_USER=app | DB_PASSWORD=pw | DB_NAME=shop"
+PG = f"DB_HOST=db | DB_PORT=5432 | {LOGIN}"
+SHOP = "postgresql://app:pw@db:5432/shop"
+
+
+def variables(settings: str) -> dict[str, str]:
+    """Return the variables for a text like `A=1 | B=2`."""
+    return {name: value for name, _, value in (one.partition("=") for one in settings.split(" | "))}
+
+
+def nodes(settings: str, *targets: str) -> tuple[Node, ...]:
+    environment = variables(settings)
+    return expanded(parse_all([(text, "") for text in targets], environment), environment).members
+
+
+def first(settings: str, options: str = "") -> str:
+    """Return the target `env(NAME)` for the first variable."""
+    return f"env({settings.partition('=')[0]}){options}"
+
+
+def both(settings: str) -> list[list[Target]]:
+    """Return the targets of each form for the server in the first variable."""
+    name = settings.partition("=")[0]
+    found = (target for node in nodes(settings, "auto#login") for target in leaves(node))
+    (named,) = nodes(settings, first(settings))
+    return [list(leaves(named)), [target for target in found if name in target.found_in]]
+
+
+def spelled(targets: list[Target]) -> str:
+    return " ".join(target.without(TIMEOUT, ON_TIMEOUT).spelled() for target in targets)
+
+
+# fmt: off
+LOGINS = {
+    # Endings, in any spelling
+    PG: SHOP,
+    "PGHOST=db | PGUSER=app | PGPASSWORD=pw | PGDATABASE=shop | PGPASSFILE=/all": SHOP,
+    "db.host=db | db.type=postgres | db.username=app | db.pass=pw | db.database=shop": SHOP,
+    f"DB_HOST=db | {LOGIN}": f"{SHOP} mysql://app:pw@db:3306/shop",
+    f"DB_HOST=db:7 | {LOGIN}": "postgresql://app:pw@db:7/shop mysql://app:pw@db:7/shop",
+    f"DB_URL=jdbc:postgresql://db/shop | {LOGIN}": SHOP,
+    f"DB_JDBC_URL=jdbc:postgresql://db/shop?targetServerType=primary | {LOGIN}":
+        f"{SHOP}#role=primary",
+    "MYSQL_HOST=db | MYSQL_USER=root | MYSQL_PASSWORD=": "mysql://root@db:3306/",
+    "MYSQL_HOST=db | MYSQL_USER=app | MYSQL_PASSWORD= | MYSQL_PASSWORD_FILE=/run/pw":
+        "mysql://app@db:3306/#password-file=/run/pw",
+    "MONGO_HOST=a,b | MONGO_USER=app | MONGO_PASSWORD=pw | MONGO_DB=shop | MONGO_AUTH_SOURCE=admin":
+        "mongodb://app:pw@a:27017,b:27017/admin",
+    "MONGO_URL=mongodb://app:pw@a | MONGO_DB=shop": "mongodb://app:pw@a:27017/",
+    "REDIS_URL=redis://kv | REDIS_PASSWORD=pw | REDIS_DB=3": "redis://:pw@kv:6379/3",
+    "REDIS_HOST=kv | REDIS_USERNAME=null | REDIS_PASSWORD=a b#c ": "redis://:a b%23c%20@kv:6379/",
+    "REDIS_SENTINEL_NODES=a:26379 | REDIS_SENTINEL_MASTER=main | REDIS_PASSWORD=pw"
+    " | REDIS_SENTINEL_PASSWORD=other":
+        "redis://:pw@a:26379/#sentinel=main#sentinel-password=other",
+    "RABBITMQ_HOST=mq | RABBITMQ_USER=app | RABBITMQ_PASS=pw | RABBITMQ_VHOST=shop":
+        "amqp://app:pw@mq:5672/shop",
+    'ES_HOSTS=["https://a:1", "https://b:1"] | ES_USER=app | ES_PASSWORD=pw':
+        "elasticsearch://app:pw@a:1/#tls elasticsearch://app:pw@b:1/#tls",
+    "CLICKHOUSE_URL=http://olap:8123/shop | CLICKHOUSE_USER=app | CLICKHOUSE_PASSWORD=pw":
+        "clickhouse://app:pw@olap:8123/shop",
+    "NATS_URL=nats://app:pw@bus": "nats://app:pw@bus:4222/",
+    # Roles
+    f"DB_READ_HOST=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
+    f"DB_HOST_REPLICA_2=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
+    f"READ_DB_HOST=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
+    f"DB_READ_HOST=copy | DB_READ_USER=reader | DB_READ_PASSWORD=own | {PG}":
+        "postgresql://reader:own@copy:5432/shop",
+    # A URL's own credentials come first.
+    f"DB_URL=postgres://own:other@db/x | {LOGIN}": "postgresql://own:other@db:5432/x",
+    f"DB_URL=postgres://app@db | {LOGIN}": SHOP,
+    f"DB_URL=jdbc:postgresql://db/shop | {PG}": SHOP,
+    # TLS
+    f"{PG} | DB_SSL=true": f"{SHOP}#tls=require",
+    f"{PG} | DB_SSLMODE=verify-full": f"{SHOP}#tls=require",
+    f"{PG} | PGSSLMODE=verify-full": f"{SHOP}#tls=require",
+    f"{PG} | DB_SSL_MODE=REQUIRED": f"{SHOP}#insecure",
+    f"{PG} | DB_OPTIONS=a=b&sslmode=verify-full": f"{SHOP}#tls=require",
+    f"{PG} | DB_SSL_CA=/ca": f"{SHOP}#tls=require#ca=/ca",
+    f"{PG} | DB_SSLMODE=require | DB_SSLROOTCERT=/ca": f"{SHOP}#tls=require#ca=/ca#verify-ca",
+    f"{PG} | DB_SSL=1 | DB_SSL_REJECT_UNAUTHORIZED=false": f"{SHOP}#insecure",
+    f"{PG} | DB_SSL=false | DB_SSL_CA=/ca | DB_SSL_CIPHER=x": SHOP,
+    f"{PG} | DB_SSL=false | DB_SSLMODE=verify-full | DB_SSL_VERIFY=false": f"{SHOP}#tls=require",
+    f"{PG} | DB_ENCRYPTION_KEY=x | DB_ACCESS_LOG=1 | DBT_SSL=1 | DB_A_HOST=a | DB_A_SSL=1": SHOP,
+    f"DB_READ_HOST=db | {PG} | DB_SSL=true": f"{SHOP}#tls=require",
+    f"DB_URL={SHOP}?sslmode=verify-full | DB_SSL=false": f"{SHOP}#tls=require",
+    f"DB_URL={SHOP}?sslmode=disable | DB_SSL=true": f"{SHOP}#tls=require",
+    f"{PG} | DB_URL={SHOP}?sslmode=verify-full": f"{SHOP}#tls=require",
+    "REDIS_HOST=kv | REDIS_PASSWORD=pw | REDIS_TLS_DISABLED=false": "rediss://:pw@kv:6379/",
+    "REDIS_URL=redis://:pw@kv | REDIS_USE_TLS=yes | REDIS_TLS_CERT=/c | REDIS_TLS_KEY=/k":
+        "rediss://:pw@kv:6379/#cert=/c#cert-key=/k",
+    "AMQP_HOST=mq | AMQP_USER=app | AMQP_PASSWORD=pw | AMQP_SSL=true": "amqps://app:pw@mq:5671/",
+    "NATS_URL=nats://app:pw@bus | NATS_TLS=true": "nats://app:pw@bus:4222/#tls",
+    f"SHOP_DSN={SHOP} | SHOP_TLS_CERT=/server.crt | SHOP_SECURE_COOKIES=true": SHOP,
+}
+# The words of the warning, and the end of the target that it shows.
+DOUBTS = {
+    "REDIS_URL=redis://other | REDIS_HOST=own | REDIS_PASSWORD=pw":
+        ("name different servers", "env(REDIS_URL)#password-env=VARIABLE"),
+    "REDIS_HOST=kv | REDIS_URL=redis://kv:6380 | REDIS_PASSWORD=pw": ("different servers", ""),
+    "PGHOST=db | PGPASSWORD=pw": ("no setting names the user", "env(PGHOST)#user=NAME"),
+    f"DB_READ_HOST=copy | DB_READ_PASSWORD=own | {PG}": ("no setting names the user", ""),
+    f"{PG} | DB_PASS=other": ("DB_PASSWORD and DB_PASS differ", ""),
+    "DB_URL=postgres://app@db | PGHOST=other | PGPASSWORD=pw": ("belongs to the server in", ""),
+    f"{PG} | DB_SSL=maybe": ("the TLS setting DB_SSL", "env(DB_HOST)#ca=PATH"),
+    f"{PG} | DB_SSL_TRUSTSTORE=/a.jks": ("the TLS setting DB_SSL_TRUSTSTORE", ""),
+    f"{PG} | DB_SSL_CA=-----BEGIN CERTIFICATE-----": ("the TLS setting DB_SSL_CA", ""),
+    f"{PG} | DB_SSL_CERT=/ca": ("the TLS setting DB_SSL_CERT", ""),
+    f"{PG} | DB_SSL_VERIFY=true": ("the TLS setting DB_SSL_VERIFY", ""),
+    f"DB_URL={SHOP}?sslcrl=/a": ("?sslcrl=", "postgresql://db:5432#user=NAME"),
+    f"DB_URL={SHOP}?ssl_ciphers=x": ("?ssl_ciphers=", ""),
+    "DB_URL=mongodb://${USER}:${PASSWORD}@db": ("placeholder", ""),
+    'PGHOST=db | PGUSER=app | PGPASSWORD="pw"': ("in quotes", ""),
+}
+WITHOUT_LOGIN = {
+    f"DB_ANALYTICS_HOST=other | DB_ANALYTICS_PORT=5432 | {PG}": "postgresql://other:5432/",
+    f"DB_READ_HOST=copy | DB_READ_USER=reader | {PG}": "postgresql://copy:5432/",
+    "MYSQL_HOST=db | MYSQL_USER=app | MYSQL_ROOT_PASSWORD=pw": "mysql://db:3306/",
+    "DB_HOST=db | DB_PORT=5432 | DB_USER=app | PGPASSWORD=pw": "postgresql://db:5432/",
+    "HOST=db:5432 | USER=root | PASSWORD=pw": "postgresql://db:5432/",
+    "REDIS_HOST=kv": "redis://kv:6379/",
+    "KAFKA_BROKERS=a:9092,b:9092 | KAFKA_PASSWORD=pw": "kafka://a:9092/ kafka://b:9092/",
+    "CLICKHOUSE_URL=clickhouse://app:pw@olap:9000": "olap:9000",
+    "GRAPH=bolt://app:pw@graph": "graph:7687",
+}
+# fmt: on
+
+
+@pytest.mark.parametrize("settings", LOGINS)
+def test_logins(settings: str) -> None:
+    """Both forms get the same user, password, database and TLS."""
+    assert [spelled(targets) for targets in both(settings)] == [LOGINS[settings]] * 2
+
+
+@pytest.mark.parametrize("settings", DOUBTS)
+def test_doubts(settings: str) -> None:
+    """Both forms send no password, and warn once. An option that needs the login is an error."""
+    reason, advice = DOUBTS[settings]
+    for targets in both(settings):
+        assert not any(target.has_credentials() or target.user for target in targets)
+        (note,) = (note for target in targets for note in target.notes)
+        assert reason in note
+        assert f"to log in, write {advice}" in note
+    with pytest.raises(UsageError, match="to log in, write") as caught:
+        nodes(settings, first(settings, "#role=primary"))
+    assert reason in str(caught.value)
+
+
+@pytest.mark.parametrize("settings", WITHOUT_LOGIN)
+def test_without_a_login(settings: str) -> None:
+    """If no setting has the server's password, both forms check as plain `auto` does."""
+    for targets in both(settings):
+        assert spelled(targets) == WITHOUT_LOGIN[settings]
+        assert all(target.inference and target.inference.is_lenient for target in targets)
+
+
+@pytest.mark.parametrize(
+    ("settings", "options", "expected"),
+    [
+        (PG, "#database=postgres", "postgresql://app:pw@db:5432/postgres"),
+        (f"URL={SHOP}", "#database=postgres", "postgresql://app:pw@db:5432/postgres"),
+        (PG, "#password-file=/pw", "postgresql://app@db:5432/shop#password-file=/pw"),
+        (PG, "#user=app", SHOP),
+        (f"URL={SHOP}", "#user=other", "postgresql://db:5432/shop#user=other"),
+        (f"{PG} | DB_SSL=true", "#insecure", f"{SHOP}#insecure"),
+        (f"{PG} | DB_SSL=maybe", "#ca=/ca", f"{SHOP}#ca=/ca"),
+        ("PGHOST=db | PGPASSWORD=pw", "#user=app", "postgresql://app:pw@db:5432/"),
+        (f"DB_HOST=db | {LOGIN}", "#galera", "mysql://app:pw@db:3306/shop#galera"),
+        ("KAFKA_BROKERS=a:9092,b:9092", "#topic=t", "kafka://a:9092,b:9092/#topic=t"),
+        ("ES_URL=http://logs:9200", "#status=green", "elasticsearch://logs:9200/#status=green"),
+        ("S3_ENDPOINT=http://minio:9000", "", "s3://minio:9000/"),
+        ("VAULT_ADDR=http://vault:8200", "", "http://vault:8200/v1/sys/health?standbyok=true"),
+        # These keep the meaning of an inserted value.
+        ("ES_URL=http://logs:9200", "#status=200", "http://logs:9200/#status=200"),
+        ("ES_URL=http://logs:9200/_cat/health", "", "http://logs:9200/_cat/health"),
+        ("SOLR_URL=http://index:8983/solr/shop/ping", "", "http://index:8983/solr/shop/ping"),
+        ("API_URL=http://api | API_USER=app | API_PASSWORD=pw", "", "http://api:80/"),
+        ("KEY_VAULT_URL=https://vault.example", "", "https://vault.example:443/"),
+        ("S3_HOST=s3.example", "", "s3.example"),
+        (PG, "#absolute", "db#absolute"),
+    ],
+)
+def test_options_and_other_values(settings: str, options: str, expected: str) -> None:
+    """Options outrank the settings, and may choose among the meanings of a variable."""
+    (node,) = nodes(settings, first(settings, options))
+    assert node.spelled().removesuffix("&perfstandbyok=true") == expected
+
+
+def test_a_variable_in_a_longer_target() -> None:
+    """Only a whole `env(NAME)` means the connection."""
+    found = nodes(PG, "dns://env(DB_HOST)", "env(DB_HOST):env(DB_PORT)", "mysql://env(DB_HOST)")
+    assert [node.spelled() for node in found] == ["dns://db", "db:5432", "mysql://db:3306/"]
+
+
+@pytest.mark.parametrize("other", ["other:pw", "app:other"])
+def test_several_logins_for_one_server(other: str) -> None:
+    """`auto#login` does not choose between them, but the user can."""
+    settings = f"A_URL={SHOP} | B_URL=postgres://{other}@db/shop"
+    named, (found,) = both(settings)
+    assert spelled(named) == SHOP
+    assert not found.has_credentials()
+    assert found.notes[0].endswith("for this server; to log in, write env(A_URL)")
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        "REDIS_HOST=kv | REDIS_PASSWORD=pw\n",
+        f"DB_URL={SHOP}?target_session_attrs=x",
+        "DB_URL=mssql+nothing://a:b@db",
+    ],
+)
+def test_auto_never_rejects_a_value(settings: str) -> None:
+    """The same value is an error in `env(NAME)`."""
+    (node,) = nodes(settings, "auto#login")
+    assert may_start_without(node)
+    assert not any(target.has_credentials() for target in leaves(node))
+    with pytest.raises(UsageError):
+        nodes(settings, first(settings))
+
+
+def test_a_named_connection_replaces_the_guess() -> None:
+    """It has no timeout, while the other server keeps that of `auto`."""
+    settings = f"{PG} | REDIS_HOST=kv | REDIS_PASSWORD=pw"
+    found = nodes(settings, "auto#login", "env(DB_HOST)#role=primary")
+    cache = "redis://:pw@kv:6379/#timeout=1m#on-timeout=start"
+    assert [node.spelled() for node in found] == [f"{SHOP}#role=primary", cache]
+
+
+def test_a_file(tmp_path: Path) -> None:
+    """Its settings pair with each other, and with the variables."""
+    path = tmp_path / "shop.ini"
+    path.write_text('[database]\nhost = db\nport = 5432\nuser = "app"\npassword = ${SECRET}\n')
+    (node,) = nodes("DATABASE_PASSWORD=pw | DATABASE_NAME=shop", f"auto#login#file={path}")
+    assert spelled(list(leaves(node))) == SHOP
+    (node,) = nodes("OTHER=1", f"auto#login#file={path}")
+    assert "write postgresql://db:5432#user=NAME" in next(leaves(node)).notes[0]
+
+
+@pytest.mark.parametrize("target", ["auto#login", "env(DB_HOST)"])
+def test_explain(target: str) -> None:
+    """It names each variable that the login uses, and no other one."""
+    settings = variables(f"{PG} | DB_SSL=true | DB_POOL=5") | {"DB_PASSWORD": "hunter2"}
+    output = call("explain", target, env=settings).stdout
+    assert "DB_HOST, DB_PORT, DB_USER, DB_PASSWORD, DB_NAME, DB_SSL\n" in output
+    assert "hunter2" not in output
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_public_charts(form: str) -> None:
+    """No labelled server gets another one's credentials or database."""
+    assert {result for _, result in results(form)} == {"right", "no login"}
