@@ -26,7 +26,7 @@ def services() -> None:
     debian.install(debian.SERVICES)
     maven.install("elasticsearch", "elasticsearch7", "elasticsearch8")
     maven.install("cassandra", "jdbc", "kafka", "opensearch", "opensearch-security", "zookeeper")
-    maven.install("flyway", "liquibase")
+    maven.install("flyway", "liquibase", "spring-boot")
     keycloak.install()
     chroot.install(chroot.SID)
     golang.etcd()
@@ -43,6 +43,7 @@ def cluster() -> None:
     conda.install(conda.BASE | conda.CLUSTER)
     golang.flux()
     golang.migrate()
+    golang.miniflux()
     cluster_services.install()
     maven.install("hadoop")
     hadoop.install()
@@ -67,6 +68,7 @@ def go() -> None:
     golang.migrate()
     golang.nats()
     golang.flux()
+    golang.miniflux()
 
 
 def image() -> None:

@@ -81,6 +81,15 @@ JARS = (
         "4.33.0",
         ("org.liquibase:liquibase-core:4.33.0", "info.picocli:picocli:4.7.7"),
     ),
+    # This is a framework, for an application that the tests start after the gate.
+    (
+        "spring-boot",
+        "3.5.16",
+        (
+            "org.springframework.boot:spring-boot-starter-jdbc:3.5.16",
+            "org.postgresql:postgresql:42.7.4",
+        ),
+    ),
     (
         "zookeeper",
         "3.9.3",
