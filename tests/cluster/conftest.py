@@ -3,7 +3,7 @@
 | fixture     | provides                                                               |
 |-------------|------------------------------------------------------------------------|
 | `cluster`   | a running `Cluster`                                                    |
-| `services`  | the image with MariaDB, ZooKeeper and etcd, imported into all nodes    |
+| `services`  | the image with databases, ZooKeeper and etcd, imported into all nodes  |
 | `namespace` | a new `Namespace`, deleted after the test                              |
 | `custom`    | a function that installs a custom kind                                 |
 
@@ -61,7 +61,7 @@ def cluster(worker_id: str) -> Cluster:
 
 @pytest.fixture(scope="session")
 def services(cluster: Cluster) -> None:
-    """Import the image that contains MariaDB, ZooKeeper and etcd into all nodes."""
+    """Import the image that contains the databases, ZooKeeper and etcd into all nodes."""
     archive = tools.cluster.services.archive()
     if not archive.exists():
         pytest.skip("needs the image of services (`python -m tools.servers cluster`)")

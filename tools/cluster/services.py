@@ -1,4 +1,4 @@
-"""The image of services: Debian's MariaDB, ZooKeeper and etcd, and a Java runtime.
+"""The image of services: Debian's MariaDB, PostgreSQL, PgBouncer, ZooKeeper, etcd and Java.
 
 In the tests, it replaces the public images that the examples name. The examples start the services
 with their own scripts, so the same manifests work with this image and with the public ones.
@@ -12,9 +12,19 @@ from pathlib import Path
 from . import images
 from .images import EXCLUDED_PATHS, SUITE
 
-PACKAGES = ("mariadb-server", "zookeeper", "default-jre-headless", "etcd-server", "etcd-client")
-PATH = "/usr/share/zookeeper/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-NO_DATABASE = "rm -rf /var/lib/mysql /var/lib/zookeeper /var/cache/apt /var/lib/apt/lists"
+PACKAGES = (
+    "mariadb-server",
+    "postgresql",
+    "pgbouncer",
+    "zookeeper",
+    "default-jre-headless",
+    "etcd-server",
+    "etcd-client",
+)
+PATH = "/usr/lib/postgresql/15/bin:/usr/share/zookeeper/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+NO_DATABASE = (
+    "rm -rf /var/lib/mysql /var/lib/postgresql /var/lib/zookeeper /var/cache/apt /var/lib/apt/lists"
+)
 # Debian's ZooKeeper logs to a folder that only root can write to, and has no slf4j backend.
 JARS = "/usr/share/java"
 LOG_TO_STANDARD_ERROR = (
