@@ -80,14 +80,16 @@ def is_gate(container: Object) -> bool:
 
 def instead(gate: Object, spec: Object, variant: str) -> list[Object]:
     """Return the containers that replace a gate."""
-    targets = understand(gate["args"], {}).root
+    # A variable from a Secret has no value here. The replacements do not need it.
+    variables = {each["name"]: each.get("value", "unknown") for each in gate.get("env", ())}
+    targets = understand(gate["args"], variables).root
     if variant == NSLOOKUP:
         image = f"{REGISTRY}/{images.LOOP}"
         return [{"name": CONTAINER, "image": image, "args": names(targets)}]
     if variant == WAIT4X:
         image = f"{REGISTRY}/{images.WAIT4X}"
-        # The arguments refer to the password as `$(MYSQL_PWD)`. The kubelet replaces this with the
-        # value of the variable, so the container needs the app's environment.
+        # The arguments refer to the password as `$(DB_PASSWORD)`. The kubelet replaces this with
+        # the value of the variable, so the container needs the app's environment.
         env = spec["containers"][0].get("env", [])
         return [
             {
@@ -146,7 +148,7 @@ def _asked(node: Node) -> Iterator[list[str]]:
             for host, port in node.hosts:
                 yield ["tcp", f"{host}:{port}"]
         case "mysql":
-            yield ["mysql", f"{node.user}:$(MYSQL_PWD)@tcp({node.host}:{node.port}){node.path}"]
+            yield ["mysql", f"{node.user}:$(DB_PASSWORD)@tcp({node.host}:{node.port}){node.path}"]
         case "http":
             url = f"http://{node.where()}{node.path}?{node.query}"
             yield ["http", url, "--expect-body-json", _found_by(node)]

@@ -216,15 +216,13 @@ def test_other_programs_get_similar_targets() -> None:
     """
     orders = workload(rewritten(objects("mysql"), NSLOOKUP), "orders")
     (loop,) = inits(orders)
-    assert loop["args"] == [
-        f"{name}.namespace.svc" for name in ("mysql-0.mysql", "mysql-1.mysql", "mysql-read")
-    ]
+    hosts = ["mysql-0.mysql.namespace.svc", "mysql-1.mysql.namespace.svc"]
+    assert loop["args"] == hosts
     orders = workload(rewritten(objects("mysql"), WAIT4X), "orders")
     (first,) = inits(orders)
-    hosts = ("mysql-0.mysql", "mysql-1.mysql", "mysql-read")
-    logins = [f"app:$(MYSQL_PWD)@tcp({host}.namespace.svc:3306)/shop" for host in hosts]
+    logins = [f"app:$(DB_PASSWORD)@tcp({host}:3306)/shop" for host in hosts]
     assert first["args"] == ["mysql", *logins, "--timeout", "0"]
-    assert [variable["name"] for variable in first["env"]] == ["MYSQL_PWD"]
+    assert "DB_PASSWORD" in [variable["name"] for variable in first["env"]]
     hdfs = rewritten(objects("hdfs"), WAIT4X)
     words = [
         " ".join(container["args"])

@@ -5,6 +5,8 @@ The tests apply all objects at once.
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from tests.cluster.helpers import (
@@ -20,6 +22,7 @@ from tests.cluster.helpers import (
 pytestmark = [pytest.mark.timeout(600), pytest.mark.usefixtures("services")]
 
 STORY = EXAMPLES / "mysql"
+CLIENT = ("mariadb", "--no-defaults", "--socket=/tmp/mysql.sock", "--user=root")
 
 
 @pytest.fixture(scope="module")
@@ -63,12 +66,41 @@ def test_write_reaches_the_replica(story: Namespace) -> None:
 
     The last replica receives this row.
     """
-    read = ["mariadb", "--no-defaults", "--socket=/tmp/mysql.sock", "--user=root", "shop"]
-    query = ["-BNe", "SELECT COUNT(*) FROM orders"]
+    query = ["shop", "-BNe", "SELECT COUNT(*) FROM orders"]
     until(
-        lambda: story.kubectl("exec", "mysql-2", "--", *read, *query, check=False) == "1\n",
+        lambda: story.kubectl("exec", "mysql-2", "--", *CLIENT, *query, check=False) == "1\n",
         "the order on the second replica",
     )
+
+
+def test_gate_waits_until_the_replica_has_the_database(namespace: Namespace) -> None:
+    """The gate of `orders` stays closed while the replica replicates but lacks the database.
+
+    It opens after the replica has copied the database, and the app does not restart.
+    """
+    objects = namespace.rendered(STORY / "mysql.yaml")
+    by_kind = {resource["kind"]: resource for resource in objects}
+    by_kind["StatefulSet"]["spec"]["replicas"] = 2
+    scripts = by_kind["ConfigMap"]["data"]
+    delayed = "CHANGE MASTER TO MASTER_DELAY=3600,"
+    scripts["start.sh"] = scripts["start.sh"].replace("CHANGE MASTER TO", delayed)
+    # Let the replica be Ready without the database. Otherwise, its name would not even resolve.
+    scripts["ready.sh"] = scripts["ready.sh"].replace("--user=root shop", "--user=root")
+    namespace.apply(*objects, STORY / "orders.yaml")
+
+    def wait_for_line(pattern: str) -> None:
+        logs = ("logs", "deployment/orders", "--container=precheck")
+        until(lambda: bool(re.search(pattern, namespace.kubectl(*logs, check=False))), pattern)
+
+    wait_for_line(r"ready: \S+@mysql-0\.")
+    wait_for_line(r"@mysql-1\..*\[no-such-database\]")
+    assert namespace.pod("orders")["status"]["phase"] == "Pending"
+
+    release = "STOP SLAVE; CHANGE MASTER TO MASTER_DELAY=0; START SLAVE"
+    namespace.kubectl("exec", "mysql-1", "--", *CLIENT, "-e", release)
+    wait_for_line(r"ready: \S+@mysql-1\..* has the database shop")
+    namespace.wait_ready()
+    assert set(namespace.restarts().values()) == {0}
 
 
 def test_app_needs_its_gate(namespace: Namespace) -> None:

@@ -63,7 +63,7 @@ def gates(path: Path) -> list[dict[str, Any]]:
 
 
 def as_in_the_pod(
-    path: Path, arguments: list[str], folder: Path, read: Callable[..., Request] = understand
+    path: Path, container: dict[str, Any], folder: Path, read: Callable[..., Request] = understand
 ) -> Request:
     """Parse the gate's arguments as in a pod. Write the files from the manifest's ConfigMaps to
     `folder`, and one of Alembic's migrations."""
@@ -72,9 +72,10 @@ def as_in_the_pod(
             for name, text in resource["data"].items():
                 (folder / name).write_text(text)
     (folder / "first.py").write_text('revision = "a1"\ndown_revision = None\n')
-    words = [a.replace("/needs/", f"{folder}/") for a in arguments]
+    words = [a.replace("/needs/", f"{folder}/") for a in container["args"]]
     words = [word.replace("=/migrations", f"={folder}") for word in words]
-    return read(words, secrets(path.parent))
+    variables = {each["name"]: each.get("value", "unknown") for each in container.get("env", ())}
+    return read(words, variables | secrets(path.parent))
 
 
 def secrets(folder: Path) -> dict[str, str]:
@@ -148,7 +149,7 @@ def test_manifests_are_valid(path: Path, tmp_path: Path) -> None:
         # gate's image is not in any registry.
         assert container["imagePullPolicy"] == "IfNotPresent"
         assert "command" not in container
-        command = as_in_the_pod(path, container["args"], tmp_path)
+        command = as_in_the_pod(path, container, tmp_path)
         assert command.root.members
 
 
@@ -227,9 +228,7 @@ def test_airflow_workers_have_a_monitor(tmp_path: Path) -> None:
     path = EXAMPLES / "kubernetes" / "airflow" / "worker.yaml"
     _, worker = objects(path)
     *_, sidecar = worker["spec"]["template"]["spec"]["initContainers"]
-    targets = as_in_the_pod(
-        path, sidecar["args"], tmp_path, monitor.SYNTAX.read_targets
-    ).root.members
+    targets = as_in_the_pod(path, sidecar, tmp_path, monitor.SYNTAX.read_targets).root.members
     assert [target[ON_LOST] for target in targets] == ["stay", "stay", "stay", "leave"]
 
 

@@ -1,6 +1,6 @@
 ---
-# This app waits until the primary takes writes, a replica replicates, and the read service accepts
-# logins. The gate checks all of this with the app's own account.
+# This app waits until the primary takes writes, and the replica has copied the database.
+# The gate gets the app's variables. It logs in to both hosts with DB_USER, DB_PASSWORD and DB_NAME.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -19,29 +19,27 @@ spec:
           image: service-precheck
           imagePullPolicy: IfNotPresent
           args:
-            - "mysql://app@mysql-0.mysql.namespace.svc/shop#role=primary#password-file=/run/secrets/mysql/password"
-            - "mysql://app@mysql-1.mysql.namespace.svc/shop#role=replica#password-file=/run/secrets/mysql/password"
-            - "mysql://app@mysql-read.namespace.svc/shop#password-file=/run/secrets/mysql/password"
-          volumeMounts:
-            - {name: password, mountPath: /run/secrets/mysql, readOnly: true}
+            - "env(DB_HOST)#role=primary"
+            - "env(DB_READ_HOST)#role=replica"
+          env: &database
+            - {name: DB_HOST, value: mysql-0.mysql.namespace.svc}
+            - {name: DB_READ_HOST, value: mysql-1.mysql.namespace.svc}
+            - {name: DB_NAME, value: shop}
+            - {name: DB_USER, value: app}
+            - name: DB_PASSWORD
+              valueFrom: {secretKeyRef: {name: mysql, key: password}}
       containers:
         - name: orders
-          # When the app starts, it writes to the primary and reads from any server. It exits if that fails.
+          # When the app starts, it writes to the primary and reads from the replica. It exits if that fails.
           image: mariadb:11.4
           command: [sh, -ec]
           args:
             - |
-              mariadb --no-defaults --host=mysql-0.mysql --user=app shop <<END
+              export MYSQL_PWD="$DB_PASSWORD"
+              mariadb --no-defaults --host="$DB_HOST" --user="$DB_USER" "$DB_NAME" <<END
               CREATE TABLE IF NOT EXISTS orders (id INT AUTO_INCREMENT PRIMARY KEY);
               INSERT INTO orders VALUES ();
               END
-              mariadb --no-defaults --host=mysql-read --user=app shop -e 'SHOW TABLES'
+              mariadb --no-defaults --host="$DB_READ_HOST" --user="$DB_USER" "$DB_NAME" -e 'SHOW TABLES'
               exec sleep infinity
-          env:
-            - name: MYSQL_PWD
-              valueFrom: {secretKeyRef: {name: mysql, key: password}}
-      volumes:
-        - name: password
-          secret:
-            secretName: mysql
-            items: [{key: password, path: password}]
+          env: *database
