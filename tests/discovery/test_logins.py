@@ -103,6 +103,17 @@ LOGINS = {
     "REDIS_URL=redis://:pw@kv | REDIS_USE_TLS=yes | REDIS_TLS_CERT=/c | REDIS_TLS_KEY=/k":
         "rediss://:pw@kv:6379/#cert=/c#cert-key=/k",
     "AMQP_HOST=mq | AMQP_USER=app | AMQP_PASSWORD=pw | AMQP_SSL=true": "amqps://app:pw@mq:5671/",
+    "REDIS_URL=redis://:pw@kv | REDIS_TLS=true | REDIS_TLS_URL= | REDIS_T_HOST=t":
+        "rediss://:pw@kv:6379/",
+    "REDIS_HOST=kv | REDIS_PASSWORD=pw | REDIS_SCHEME=rediss://": "rediss://:pw@kv:6379/",
+    "ES_HOST=a | ES_USER=app | ES_PASSWORD=pw | ES_USE_HTTPS=1": "elasticsearch://app:pw@a:9200/#tls",
+    "ES_HOST=a | ES_USER=app | ES_PASSWORD=pw | ES_PORT=443": "elasticsearch://app:pw@a:443/#tls",
+    "ES_HOST=a | ES_USER=app | ES_PASSWORD=pw | ES_URL=https://a:9200":
+        "elasticsearch://app:pw@a:9200/#tls",
+    f"{PG} | DB_OPTIONS={{'sslmode': 'verify-full'}}": f"{SHOP}#tls=require",
+    f"{PG} | DB_PARAMS=sslMode=REQUIRED&verifyServerCertificate=true": f"{SHOP}#tls=require",
+    f"DB_HOST=db | {LOGIN} | PGSSLMODE=verify-full":
+        f"{SHOP}#tls=require mysql://app:pw@db:3306/shop#tls=require",
     "NATS_URL=nats://app:pw@bus | NATS_TLS=true": "nats://app:pw@bus:4222/#tls",
     f"SHOP_DSN={SHOP} | SHOP_TLS_CERT=/server.crt | SHOP_SECURE_COOKIES=true": SHOP,
 }
@@ -114,7 +125,14 @@ DOUBTS = {
     "PGHOST=db | PGPASSWORD=pw": ("no setting names the user", "env(PGHOST)#user=NAME"),
     f"DB_READ_HOST=copy | DB_READ_PASSWORD=own | {PG}": ("no setting names the user", ""),
     f"{PG} | DB_PASS=other": ("DB_PASSWORD and DB_PASS differ", ""),
-    "DB_URL=postgres://app@db | PGHOST=other | PGPASSWORD=pw": ("belongs to the server in", ""),
+    "DB_URL=postgres://app@db | PGHOST=other | PGPASSWORD=pw": ("belongs to another server", ""),
+    "DB_URL=postgres://app@db | PGUSER=other | PGPASSWORD=pw": ("another server or user", ""),
+    "PGHOST=db | PGURL=jdbc:h2:tcp://db2/x | PGUSER=app | PGPASSWORD=pw": ("different servers", ""),
+    f"{PG} | DB_SSLMODE=verify-full | DB_SSL_HOSTNAME=db": ("the TLS setting DB_SSL_HOSTNAME", ""),
+    f"{PG} | DB_SSLMODE=prefer | DB_SSLROOTCERT=/ca": ("the TLS setting DB_SSLROOTCERT", ""),
+    f"{PG} | DB_CHANNEL_BINDING=require": ("the TLS setting DB_CHANNEL_BINDING", ""),
+    f"SHOP_DSN={SHOP} | SHOP_SSL_TRUSTSTORE=/a.jks": ("the TLS setting SHOP_SSL_TRUSTSTORE", ""),
+    "REDIS_HOST=kv | REDIS_PASSWORD=vault:secret/data/shop#redis": ("placeholder", ""),
     f"{PG} | DB_SSL=maybe": ("the TLS setting DB_SSL", "env(DB_HOST)#ca=PATH"),
     f"{PG} | DB_SSL_TRUSTSTORE=/a.jks": ("the TLS setting DB_SSL_TRUSTSTORE", ""),
     f"{PG} | DB_SSL_CA=-----BEGIN CERTIFICATE-----": ("the TLS setting DB_SSL_CA", ""),
@@ -230,6 +248,28 @@ def test_auto_never_rejects_a_value(settings: str) -> None:
     assert not any(target.has_credentials() for target in leaves(node))
     with pytest.raises(UsageError):
         nodes(settings, first(settings))
+
+
+def test_one_password_of_libpq_for_two_servers() -> None:
+    """`auto#login` does not know to which one it belongs."""
+    settings = "A_URL=postgres://app@db | PGPASSWORD=pw"
+    assert all(target.has_password() for (target,) in both(settings))
+    (named,), (found,) = both(f"{settings} | B_URL=postgres://app@other")
+    assert (named.has_password(), found.has_password()) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "expected"),
+    [
+        ("a.properties", "redis.host=kv\nredis.password=a #\\\\\n#---\nredis.host=dev", "a #\\"),
+        ("a.json", '{"redis": {"host": "kv", "password": "pw", "tls": {}}}', ""),
+    ],
+)
+def test_passwords_in_files(name: str, text: str, expected: str, tmp_path: Path) -> None:
+    """The gate reads a password as the application does, and overlooks no profile or demand."""
+    (tmp_path / name).write_text(text)
+    (target,) = leaves(*nodes("OTHER=1", f"auto#login#file={tmp_path}/{name}"))
+    assert (target.host, target.password.reveal()) == ("kv", expected)
 
 
 def test_a_named_connection_replaces_the_guess() -> None:

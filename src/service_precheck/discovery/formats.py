@@ -27,7 +27,7 @@ def settings_in(text: str, path: str) -> dict[str, str]:
     text = text.removeprefix("\ufeff")
     suffix = path.rpartition(".")[2].lower()
     if suffix not in ("json", "toml", "yaml", "yml"):
-        return dict(islice(_in_lines(text), MAX_VALUES))
+        return dict(islice(_in_lines(text, is_java=suffix == "properties"), MAX_VALUES))
     try:
         values = islice(_flattened(_parse(text, suffix), ""), MAX_VALUES)
         return {name: value for name, value in values if value}
@@ -53,11 +53,12 @@ def _parse(text: str, suffix: str) -> object:
 
 
 def _flattened(value: object, name: str) -> Iterator[tuple[str, str]]:
-    """Yield the name and the text of each value. That of a mapping is empty."""
+    """Yield the name and the text of each value. That of a mapping with keys is empty."""
     if isinstance(value, list) and all(isinstance(item, str) for item in value[:MAX_LIST_ITEMS]):
         is_short = sum(map(len, value[:MAX_LIST_ITEMS])) < MAX_VALUE_LENGTH
         value = ",".join(value[:MAX_LIST_ITEMS]) if is_short else ""
-    yield name, str(value) if isinstance(value, str | int) else ""
+    # `tls: {}` turns TLS on.
+    yield name, str(value) if isinstance(value, str | int) or (name and value == {}) else ""
     if isinstance(value, list):
         value = dict(enumerate(value[:MAX_LIST_ITEMS]))
     if isinstance(value, dict):
@@ -65,17 +66,25 @@ def _flattened(value: object, name: str) -> Iterator[tuple[str, str]]:
             yield from _flattened(item, _joined(name, str(key)))
 
 
-def _in_lines(text: str) -> Iterator[tuple[str, str]]:
+def _in_lines(text: str, *, is_java: bool) -> Iterator[tuple[str, str]]:
     """Yield the settings of an INI, properties or dotenv file. Other lines do not matter."""
     section = ""
     for line in map(str.strip, text.splitlines()):
+        if is_java and line in ("#---", "!---"):
+            # Spring's further documents are for other profiles.
+            return
         if heading := _SECTION.match(line):
             section = heading[1]
         elif setting := _SETTING.match(line):
             quoted = setting["quoted"]
-            value = quoted[1:-1] if quoted else _without_comment(setting["bare"])
-            # Java escapes these characters when it writes properties.
-            yield _joined(section, setting["name"]), value.replace("\\:", ":").replace("\\=", "=")
+            if quoted:
+                value = quoted[1:-1]
+            elif is_java:
+                # Java has no comments after a value, but it escapes punctuation.
+                value = re.sub(r"\\(\W)", r"\1", setting["bare"])
+            else:
+                value = _without_comment(setting["bare"]).replace("\\:", ":").replace("\\=", "=")
+            yield _joined(section, setting["name"]), value
 
 
 def _without_comment(value: str) -> str:

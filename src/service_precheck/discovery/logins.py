@@ -24,15 +24,20 @@ from service_precheck.core.errors import UsageError
 from service_precheck.net.addresses import host_port, one_spelling
 
 from .guesses import Guess, connection_to
-from .keys import Key, key_named, names_scheme, names_service
+from .keys import Key, key_named, names_scheme
 from .partners import SERVICES, Partners, doubt
 from .servers import USUAL_DATABASES, assuming, servers_in
 from .settings import Settings, shown
 from .tls import tls_settings
 from .values import GENERAL_SCHEMES, Address, Skip, strings_in
 
-# Quotes, and placeholders such as `${DB_PASSWORD}`, `<%= password %>` or `{{ password }}`.
-_UNFINISHED = r"""\w*\$\{.*\}|\$\(.*\)|<%.*%>|\{\{.*\}\}|%env\(.*\)%|".*"|'.*[']"""
+# If more settings name one server, the others do not count for its login.
+MAX_SETTINGS = 20
+# Quotes, placeholders such as `${DB_PASSWORD}`, and secrets that something else must decrypt.
+_UNFINISHED = (
+    r"""".*"|'.*'|.*\$\{\w.*\}.*|\$\(.*\)|\$[A-Z][A-Z_]+|<%.*%>|\{\{.*\}\}|%env\(.*\)%"""
+    r"|ENC\(.*\)|\{cipher\}.*|vault:.*#.*"
+)
 # The health checks and the queries of Elasticsearch and ClickHouse.
 _ENDPOINT = r"/_|/ping\b|/replicas_status\b|[?&]query="
 
@@ -92,7 +97,7 @@ def _vault(settings: Settings, name: str) -> Server | None:
 def for_guess(settings: Settings, guess: Guess) -> Server | None:
     """Return the login to a server that `auto` has found, or None if no setting has one."""
     servers = []
-    for name in guess.settings:
+    for name in guess.settings[:MAX_SETTINGS]:
         with suppress(Skip, UsageError):
             server = _server(settings, name, servers_in(settings, name), settings.exact)
             at_guess = (_at(guess, connection) for connection in server.connections)
@@ -102,8 +107,26 @@ def for_guess(settings: Settings, guess: Guess) -> Server | None:
         return None
     doubts = tuple(_conflicts([server.connections[0] for server in servers]))
     best = max(_without_parts(servers), key=lambda server: _care(server.connections[0]))
+    if _borrows_password(best.connections[0]) and _has_others(settings, guess):
+        doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
     connections = [one._replace(unsupported=one.unsupported + doubts) for one in best.connections]
     return best._replace(connections=connections)
+
+
+def _borrows_password(connection: Connection) -> bool:
+    """Return True for a URL that gets PGPASSWORD, which libpq would send to any server."""
+    return connection.sources.password == connection.password_variable != ""
+
+
+def _has_others(settings: Settings, guess: Guess) -> bool:
+    """Return True if the settings name another server of the same kind."""
+    for name in settings.values:
+        with suppress(Skip):
+            for address in servers_in(settings, name):
+                is_other = (address.host, address.port) not in guess.places
+                if is_other and address.service is guess.addresses[0].service:
+                    return True
+    return False
 
 
 def has_login(connection: Connection) -> bool:
@@ -170,10 +193,12 @@ def _for_hosts(
     if key.category is Category.DATABASE and not any(one.service for one in addresses):
         addresses = [one for address in addresses for one in assuming(address, *USUAL_DATABASES)]
     services = dict.fromkeys(address.service for address in addresses)
-    return [
+    first, *others = (
         _inferred([one for one in addresses if one.service is service], "", environment)
         for service in services
-    ]
+    )
+    # If MySQL may be there instead of PostgreSQL, it must not evade PGSSLMODE.
+    return [first, *(other._replace(demands=first.demands) for other in others)]
 
 
 def _for_string(text: str, addresses: list[Address], environment: Mapping[str, str]) -> Connection:
@@ -219,7 +244,8 @@ def _inferred(addresses: list[Address], text: str, environment: Mapping[str, str
             written = reader.read(Text(text), {})
             found = found._replace(user=written.user, password=written.password)
     found = found._replace(hosts=hosts, is_inferred=True)
-    if first.uses_tls or (service and service.tls and first.port == service.tls.port):
+    tls_port = service and (443 if service.serves_http else service.tls and service.tls.port)
+    if first.uses_tls or (first.port == tls_port and not first.is_http):
         return _demanding(found, Demands(Tls.VERIFIED))
     return found
 
@@ -256,20 +282,19 @@ def _with_libpq_password(settings: Settings, connection: Connection) -> Connecti
     if connection.password or connection.password_file:
         return connection
     sources = connection.sources._replace(password=connection.password_variable)
-    host = settings.values.get("PGHOST")
-    if not host or one_spelling(host) in {one_spelling(one.name) for one in connection.hosts}:
+    host, user = settings.values.get("PGHOST"), settings.values.get("PGUSER")
+    hosts = {one_spelling(one.name) for one in connection.hosts}
+    if (not host or one_spelling(host) in hosts) and user in (None, "", connection.user):
         return connection._replace(sources=sources)
-    unclear = doubt("PGPASSWORD belongs to the server in PGHOST", Remedy.PASSWORD)
+    unclear = doubt("PGPASSWORD belongs to another server or user", Remedy.PASSWORD)
     return connection._replace(sources=sources, unsupported=(*connection.unsupported, unclear))
 
 
 def _with_tls(settings: Settings, key: Key, connection: Connection) -> Connection:
     """Return a connection with the separate TLS settings. They never weaken its own."""
     found = tls_settings(settings, key, None if connection.is_inferred else connection.demands)
-    # Beside `SHOP_DSN`, `SHOP_TLS_CERT` is more likely the application's own certificate.
-    is_vague = connection.sources.password == key.name and not names_service(key.prefixes.shared)
-    demands = found.demands._replace(cert="", key="") if is_vague else found.demands
-    if found.unknown and not is_vague:
+    demands = found.demands
+    if found.unknown:
         problem = f"the gate does not understand the TLS setting {shown(found.unknown[0])}"
         unsupported = (*connection.unsupported, doubt(problem, Remedy.TLS_MODE))
         connection = connection._replace(unsupported=unsupported)

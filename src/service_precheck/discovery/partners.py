@@ -9,7 +9,7 @@ A password must reach only its own server. These are all the rules:
   `unsupported`. The gate then sends no password.
 """
 
-from itertools import combinations
+import re
 from typing import NamedTuple
 
 from service_precheck.connections.connection import Connection, Remedy, Unsupported
@@ -153,22 +153,23 @@ class Partners:
 
     def _rivals(self, prefix: tuple[str, ...] = ()) -> str:
         """Return "A and B" if two servers have the address's prefix or this one, or else ""."""
-        for shared in filter(None, {self._address.prefixes.shared, prefix}):
-            keys = map(key_named, self._settings.starting_with("".join(shared)))
-            names = [key.name for key in keys if "".join(key.prefixes.shared) == "".join(shared)]
-            for first, second in combinations(names, 2):
-                if self._differ(first, second) or self._differ(second, first):
-                    return f"{shown(first)} and {shown(second)}"
+        for letters in filter(None, map("".join, (self._address.prefixes.shared, prefix))):
+            keys = map(key_named, self._settings.starting_with(letters))
+            names = [key.name for key in keys if "".join(key.prefixes.shared) == letters]
+            first = next(filter(self._places, names), "")
+            places = self._places(first) if first else set()
+            if other := next((name for name in names if self._is_elsewhere(name, places)), ""):
+                return f"{shown(first)} and {shown(other)}"
         return ""
 
-    def _differ(self, name: str, other: str) -> bool:
-        """Return True if a setting names a server, and the other one may name a different one."""
-        ours, theirs = self._places(name), self._places(other)
-        if theirs:
-            return bool(ours) and ours.isdisjoint(theirs)
-        value = self._settings.values[other].lower()
-        is_address = key_named(other).is_address and ("." in value or "/" in value or ":" in value)
-        return bool(ours) and is_address and not any(host in value for host, _ in ours)
+    def _is_elsewhere(self, name: str, places: set[tuple[str, int | None]]) -> bool:
+        """Return True if a setting may name a server that is at none of these places."""
+        if own := self._places(name):
+            return own.isdisjoint(places)
+        # This may be a URL that the gate cannot read.
+        words = re.split(r"[^\w.-]+", self._settings.values[name].lower())
+        is_address = key_named(name).is_address and len(words) > 1
+        return is_address and bool(places) and not any(host in words for host, _ in places)
 
     def _places(self, name: str) -> set[tuple[str, int | None]]:
         try:

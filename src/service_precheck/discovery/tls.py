@@ -17,31 +17,45 @@ because many charts always set them.
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from service_precheck.connections.demands import OFF, ON, TLS_SCHEMES, Demands, Tls, may_demand
 from service_precheck.connections.services import libpq
 
-from .keys import Key, Meaning, key_named
+from .keys import Key, key_named, names_service
 from .settings import Settings
 
-# These patterns match one word, or the letters after the prefix.
+# A name with one of these words is about TLS.
 _WORD = (
-    r"(use|enable|require|force|disable|no|open|m)?(ssl|tls).*|(root|ca)?cert.*|ca(file|path)?"
-    "|(in)?secure|(skip)?verify|unauthorized|(trust|key)store|encrypt|scheme|protocol"
+    r"(use|enable|require|force|disable|no|open|m)?(ssl|tls|https|amqps).*|(root|ca)?cert.*"
+    "|ca(file|path)?|(in)?secure|(skip)?verify|unauthorized|(trust|key)store|encrypt"
 )
-_SWITCH = "(use|enable|require|force)?(ssl|tls)(enabled?|required?|mode)?|secure|encrypt"
+# These count only if they are on: in `DB_ENCRYPTED=true`, but not in `DB_ENCRYPTION_KEY`.
+_VAGUE_WORD = "encrypted|encryption|binding"
+# These match all letters after the prefix.
+_SCHEME = "schem[ea]|proto(col)?|transport"
+_SWITCH = (
+    "(use|enable|require|force)?(ssl|tls|https|amqps)(enabled?|required?|mode)?|secure|encrypt"
+)
 _OFF_SWITCH = "(disable|no)(ssl|tls)|(ssl|tls)disabled?"
-_CHECK = "(ssl|tls|openssl)?(verify(ssl|tls|certs?|server|mode)?|rejectunauthorized|certreqs)"
+_CHECK = (
+    "(ssl|tls|openssl)?"
+    "(verify(ssl|tls|mode|(server)?(certs?|certificate)?)|rejectunauthorized|certreqs)"
+)
 _NO_CHECK = "(ssl|tls)?(insecure|(insecure)?skipverify)|skip(ssl|tls)verify"
+# Beside `SHOP_DSN`, only these count. `SHOP_TLS_CERT` is more likely for the shop's own port.
+_ABOUT_CLIENT = "(use|enable|require)?(ssl|tls)(?!cert|key).*|ca.*"
 # The field of `Demands` for each ending.
 _FILES = {
     "ca": "(ssl|tls)?((root)?ca(certs?|certificate|bundle)?|rootcert)(file|path)?",
     "cert": "(ssl|tls)(client)?cert(file|path)?",
     "key": "(ssl|tls)(client)?key(file|path)?",
 }
-_PARAMETER = r"""(?i)(?<![\w-])([a-z_-]{0,20}(?:ssl|tls)[a-z_-]{0,20})"? *[=:] *"?([^\s"&;,}]*)"""
+_PARAMETER = (
+    r"(?i)(?<![\w-])([a-z_-]{0,20}(?:ssl|tls|verify)[a-z_-]{0,20})"
+    r"""["']? *[=:] *["']?([^\s"'&;,}]*)"""
+)
 _MODES = {
     **dict.fromkeys(OFF, Tls.OFF),
     **dict.fromkeys(("allow", "prefer", "preferred"), Tls.PREFERRED),
@@ -77,11 +91,12 @@ def tls_settings(settings: Settings, address: Key, own: Demands | None = None) -
     switches: list[str] = []
     others: list[_Setting] = []
     unknown: list[str] = []
+    is_vague = own is not None and not names_service(address.prefixes.shared)
     for setting in _about_tls(settings, address, has_string=own is not None):
         name, word = setting.name, setting.value.lower().replace("_", "-")
-        if setting.ending in ("scheme", "protocol"):
-            switches += [name] if word in TLS_SCHEMES else []
-        elif not re.fullmatch(f"{_SWITCH}|{_OFF_SWITCH}", setting.ending):
+        if is_vague and not re.fullmatch(_ABOUT_CLIENT, setting.ending):
+            continue
+        if not re.fullmatch(f"{_SWITCH}|{_OFF_SWITCH}", setting.ending):
             others.append(setting)
         elif word in (OFF if re.fullmatch(_OFF_SWITCH, setting.ending) else ON):
             switches.append(name)
@@ -119,11 +134,13 @@ def _with_others(mode: Tls, others: list[_Setting], *, is_on: bool) -> TlsSettin
     if mode >= Tls.ENCRYPTED and not (is_on or strict):
         # With a CA file, libpq checks the chain even in the mode `require`.
         tls = max(mode, Tls.VERIFIED_CA) if "ca" in files else mode
-    elif mode >= Tls.ENCRYPTED or is_on or files:
+    elif mode >= Tls.ENCRYPTED or is_on or (files and mode is not Tls.PREFERRED):
         tls = max(mode, Tls.ENCRYPTED if lax and not strict else Tls.VERIFIED)
     else:
-        # For some drivers, a check turns TLS on. Others ignore it.
-        return TlsSettings(Demands(), (), (*unknown, *strict))
+        # For some drivers, these turn TLS on. Others ignore them.
+        return TlsSettings(
+            Demands(), (), (*unknown, *strict, *(one.name for one in files.values()))
+        )
     paths = {field: setting.value for field, setting in files.items()}
     demands = Demands(
         tls, paths.get("ca", ""), cert=paths.get("cert", ""), key=paths.get("key", "")
@@ -134,37 +151,52 @@ def _with_others(mode: Tls, others: list[_Setting], *, is_on: bool) -> TlsSettin
 
 def _about_tls(settings: Settings, address: Key, *, has_string: bool) -> Iterator[_Setting]:
     """Yield the settings about the TLS of an address, and the parameters in the other ones."""
+    service = address.backing_service
+    schemes = ("rediss://", "amqps://", *(["https://"] if service and service.serves_http else []))
     for key, words in _with_prefix(settings, address):
-        value = settings.values[key.name]
+        value, ending = settings.values[key.name], "".join(words)
         if value.lower() in ("", "null") or key.name in libpq.VARIABLES.values():
             continue
-        if any(re.fullmatch(_WORD, word) for word in words):
-            yield _Setting(key.name, "".join(words), value)
-            continue
+        if re.fullmatch(_SCHEME, ending):
+            if value.lower().removesuffix("://") in TLS_SCHEMES:
+                yield _Setting(key.name, "tls", "true")
+        elif _is_about_tls(words, value) and not (key.is_address and "://" in value):
+            yield _Setting(key.name, ending, value)
         # A driver's string is complete, so only a host learns from the URL beside it.
-        is_read = has_string and (key == address or "://" in value)
-        if not is_read and key.meaning is not Meaning.CREDENTIAL:
-            for name, text in re.findall(_PARAMETER, value):
+        elif not (has_string and (key == address or "://" in value)):
+            for name, text in re.findall(_PARAMETER, "" if key.is_skipped else value):
                 yield _Setting(key.name, re.sub("[_-]", "", name.lower()), text)
-            if value.startswith(("rediss://", "amqps://")):
+            if value.startswith(schemes) and key.prefixes.shared == address.prefixes.shared:
                 yield _Setting(key.name, "tls", "true")
 
 
-def _with_prefix(settings: Settings, address: Key) -> Iterator[tuple[Key, list[str]]]:
+def _is_about_tls(words: Sequence[str], value: str = "") -> bool:
+    is_on = value.lower() in (*ON, "require", "required")
+    return any(re.fullmatch(f"{_WORD}|{_VAGUE_WORD}" if is_on else _WORD, word) for word in words)
+
+
+def _with_prefix(settings: Settings, address: Key) -> Iterator[tuple[Key, tuple[str, ...]]]:
     """Yield each setting that has a prefix of an address, with its words after the longest one."""
     seen: set[str] = set()
     for prefix in filter(None, map("".join, address.prefixes)):
-        keys = [key_named(name) for name in settings.starting_with(prefix) if name not in seen]
-        seen.update(key.name for key in keys)
-        # `DB_ANALYTICS_SSL` belongs to `DB_ANALYTICS_HOST`.
-        prefixes = ("".join(key.prefixes.shared) for key in keys if key.is_address)
-        foreign = tuple(other for other in prefixes if len(other) > len(prefix))
-        for key in keys:
-            words, rest = list(key.words), len(prefix)
-            while words and len(words[0]) <= rest:
-                rest -= len(words.pop(0))
-            # The prefix may end inside a word: in `DBSSL`, but also in the unrelated `DBT_SSL`.
-            words[:1] = [word[rest:] for word in words[:1]]
-            is_unrelated = rest and words and not re.fullmatch(_WORD, words[0])
-            if not is_unrelated and not "".join(key.words).startswith(foreign):
-                yield key, words
+        keys = (key_named(name) for name in settings.starting_with(prefix) if name not in seen)
+        rests = {key: rest for key in keys if (rest := _after(prefix, key.words)) is not None}
+        seen.update(key.name for key in rests)
+        # `DB_ANALYTICS_SSL` belongs to `DB_ANALYTICS_HOST`, but `DB_SSL_HOST` is not a server.
+        addresses = (key for key in rests if key.is_address and not _is_about_tls(rests[key]))
+        foreign = {_after(prefix, key.prefixes.shared) for key in addresses}
+        for key, rest in rests.items():
+            if not any(rest[:end] in foreign for end in range(1, len(rest) + 1)):
+                yield key, rest
+
+
+def _after(prefix: str, words: tuple[str, ...]) -> tuple[str, ...] | None:
+    """Return the words after some letters. These may end inside `DBSSL`, but not inside `DBT`."""
+    for position, word in enumerate(words):
+        if not prefix:
+            return words[position:]
+        if not prefix.startswith(word):
+            rest = word.removeprefix(prefix)
+            return (rest, *words[position + 1 :]) if re.fullmatch(_WORD, rest) else None
+        prefix = prefix.removeprefix(word)
+    return ()

@@ -62,7 +62,10 @@ def probe(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
     if verdict.cause in _CANNOT_VERIFY and not verdict.shortage:
         anonymous = _without_login(target).without(CERT, cert_key_option(target))
         answer = lenient.probe(anonymous, attempt)
-        return _unchecked(answer, attempt, verdict.seen, f"{_written(target)}#ca=PATH")
+        way = f"write {_written(target)}#ca=PATH, or #insecure in place of #ca="
+        if verdict.cause is Cause.LOCAL:
+            way = "give the gate access to the file"
+        return _unchecked(answer, attempt, verdict.seen, way)
     if not attempt.accepted:
         return lenient.with_way_out(target, verdict)
     if "#" in verdict.hint:
@@ -86,7 +89,7 @@ def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> V
         verdict = _ask(anonymous, attempt)
         if verdict.cause in _FOREIGN and not server.is_mysql:
             reason = f"the server does not answer in plain {target.scheme.name}"
-            way = f"SCHEME://{target.where()}{LOGIN}, with its protocol and its TLS options"
+            way = f"write SCHEME://{target.where()}{LOGIN}, with its protocol and its TLS options"
             return _unchecked(answer, attempt, reason, way)
     server.has_shown_protocol = verdict.ready or verdict.cause in _NEEDS_LOGIN
     return None if server.has_shown_protocol else verdict
@@ -142,8 +145,9 @@ def _unchecked(answer: Verdict, attempt: Attempt, reason: str, way: str) -> Verd
     """Return the verdict of a check without credentials. If it is ready, warn once."""
     if not answer.ready:
         return answer
-    attempt.note(f"the gate does not log in, because {reason}; to log in, write {way}")
-    return answer.replace(login_unchecked=True)
+    attempt.note(f"the gate does not log in, because {reason}; to log in, {way}")
+    seen = f"{attempt.accepted[-1]} answers; the login was not checked: {reason}"
+    return answer.replace(seen=seen, login_unchecked=True)
 
 
 def _written(target: Target) -> str:

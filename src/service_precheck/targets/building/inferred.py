@@ -111,11 +111,12 @@ def for_server(
     """Return a target, or a group of alternatives. `is_variable` is False for a file's setting."""
     names = {option.name for option in options}
     is_demanding = not names <= _OF_CONNECTION
+    has_login = any(map(logins.has_login, server.connections))
     nodes, errors = [], []
     for connection in server.connections:
         written = written_for(connection, options, variables)
         common = tuple(pair for pair in written.given if pair[0] in _COMMON)
-        if names <= _COMMON and connection.is_inferred and not logins.has_login(connection):
+        if names <= _COMMON and connection.is_inferred and not has_login:
             return without_login(server.addresses, common, connection.sources.address)
         if doubt := doubt_about(connection, written) or _lacks_tls(connection, written):
             if is_demanding:
