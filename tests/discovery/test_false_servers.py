@@ -1,11 +1,13 @@
 """A server that is not the application's own records what it receives. It gets no password."""
 
 import base64
+import json
 
 import pytest
 
 from tests.helpers.attempts import ask_with
 from tests.helpers.fixtures import Enter
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.sockets import Server, answer, say
 from tests.helpers.tls import TLS, Authority
 
@@ -40,6 +42,17 @@ def test_another_protocol_with_an_option(enter: Enter) -> None:
     server = enter(Server(say(WEB_PAGE)))
     assert ask_with("env(REDIS_HOST)#role=primary", **settings("REDIS", server)).cause == "protocol"
     assert not has_password(server)
+
+
+def test_another_applications_red_index(web: ScriptedHTTP) -> None:
+    """The hint shows how to name one's own index, and the gate then asks only about that."""
+    shards = {f"{name}_shards": 0 for name in ("active", "initializing", "unassigned")}
+    health = json.dumps({"status": "red", "number_of_nodes": 1, **shards}).encode()
+    web.on("*", respond(200, health))
+    hint = ask_with("auto#login", ES_URL=web.url).hint
+    assert "#index=NAME" in hint
+    ask_with("env(ES_URL)#index=mine", ES_URL=web.url)
+    assert "/mine" in web.requests[-1].target
 
 
 def test_the_right_protocol(enter: Enter) -> None:

@@ -59,8 +59,10 @@ LOGINS = {
     "MYSQL_HOST=db | MYSQL_USER=app | MYSQL_PASSWORD= | MYSQL_PASSWORD_FILE=/run/pw":
         "mysql://app@db:3306/#password-file=/run/pw",
     "MONGO_HOST=a,b | MONGO_USER=app | MONGO_PASSWORD=pw | MONGO_DB=shop | MONGO_AUTH_SOURCE=admin":
-        "mongodb://app:pw@a:27017,b:27017/admin",
+        "mongodb://app:pw@a:27017,b:27017/shop?authSource=admin",
     "MONGO_URL=mongodb://app:pw@a | MONGO_DB=shop": "mongodb://app:pw@a:27017/",
+    "MONGO_URL=mongodb://app:pw@a/shop | MONGO_AUTH_SOURCE=admin":
+        "mongodb://app:pw@a:27017/shop?authSource=admin",
     "REDIS_URL=redis://kv | REDIS_PASSWORD=pw | REDIS_DB=3": "redis://:pw@kv:6379/3",
     "REDIS_HOST=kv | REDIS_USERNAME=null | REDIS_PASSWORD=a b#c ": "redis://:a b%23c%20@kv:6379/",
     "REDIS_SENTINEL_NODES=a:26379 | REDIS_SENTINEL_MASTER=main | REDIS_PASSWORD=pw"
@@ -76,6 +78,7 @@ LOGINS = {
     # Roles
     f"DB_READ_HOST=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
     f"DB_HOST_REPLICA_2=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
+    f"DB_HOST_SLAVE=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
     f"READ_DB_HOST=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
     f"DB_READ_HOST=copy | DB_READ_USER=reader | DB_READ_PASSWORD=own | {PG}":
         "postgresql://reader:own@copy:5432/shop",
@@ -124,6 +127,7 @@ DOUBTS = {
     "REDIS_HOST=kv | REDIS_URL=redis://kv:6380 | REDIS_PASSWORD=pw": ("different servers", ""),
     "PGHOST=db | PGPASSWORD=pw": ("no setting names the user", "env(PGHOST)#user=NAME"),
     f"DB_READ_HOST=copy | DB_READ_PASSWORD=own | {PG}": ("no setting names the user", ""),
+    "REDIS_SENTINELS=a:26379 | REDIS_PASSWORD=pw": ("primary", "env(REDIS_SENTINELS)#sentinel="),
     f"{PG} | DB_PASS=other": ("DB_PASSWORD and DB_PASS differ", ""),
     "DB_URL=postgres://app@db | PGHOST=other | PGPASSWORD=pw": ("belongs to another server", ""),
     "DB_URL=postgres://app@db | PGUSER=other | PGPASSWORD=pw": ("another server or user", ""),
@@ -199,6 +203,8 @@ def test_without_a_login(settings: str) -> None:
         (f"DB_HOST=db | {LOGIN}", "#galera", "mysql://app:pw@db:3306/shop#galera"),
         ("KAFKA_BROKERS=a:9092,b:9092", "#topic=t", "kafka://a:9092,b:9092/#topic=t"),
         ("ES_URL=http://logs:9200", "#status=green", "elasticsearch://logs:9200/#status=green"),
+        (f"DB_ANALYTICS_HOST=a | {PG}", "", "any(postgresql://a:5432/, mysql://a:3306/)"),
+        (f"DB_ANALYTICS_HOST=a | DB_ANALYTICS_PORT=7 | {PG}", "", "a:7"),
         ("S3_ENDPOINT=http://minio:9000", "", "s3://minio:9000/"),
         ("VAULT_ADDR=http://vault:8200", "", "http://vault:8200/v1/sys/health?standbyok=true"),
         # These keep the meaning of an inserted value.
@@ -248,6 +254,14 @@ def test_auto_never_rejects_a_value(settings: str) -> None:
     assert not any(target.has_credentials() for target in leaves(node))
     with pytest.raises(UsageError):
         nodes(settings, first(settings))
+
+
+def test_several_databases_on_one_server() -> None:
+    """`auto#login` waits for each of them, and its options apply to each."""
+    settings = f"A_URL={SHOP}_cache | B_URL={SHOP} | C_URL={SHOP} | PGHOST=db"
+    found = [one for node in nodes(settings, "auto#login#interval=1s") for one in leaves(node)]
+    assert spelled(found) == f"{SHOP}_cache#interval=1s {SHOP}#interval=1s"
+    assert [target.found_in for target in found] == [("A_URL", "C_URL", "PGHOST"), ("B_URL",)]
 
 
 def test_one_password_of_libpq_for_two_servers() -> None:

@@ -34,7 +34,7 @@ from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets import grammar
-from service_precheck.targets.auto import merged
+from service_precheck.targets.auto import LOGIN, merged
 from service_precheck.targets.building.guessed import discover
 from service_precheck.targets.groups import leaves, may_start_without
 from service_precheck.targets.target import Target
@@ -104,6 +104,10 @@ def settings(data: bytes) -> str:
     for values in inputs:
         found = discover(values, merged(()), (), None)
         shown += [*found.skipped, *found.skipped.values()]
+        for node in discover(values, merged(()).with_option(LOGIN, True), (), None).targets:
+            assert may_start_without(node)
+            assert all(target.scheme.name not in ("exec", "file") for target in leaves(node))
+            shown += [str(node), *(note for target in leaves(node) for note in target.notes)]
         for node in found.targets:
             assert may_start_without(node)
             for target in leaves(node):

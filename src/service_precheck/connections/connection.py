@@ -32,6 +32,7 @@ class Remedy(Enum):
     USER = auto()
     PASSWORD = auto()
     DATABASE = auto()
+    PRIMARY = auto()
     # The name of one setting, in place of `auto#login`
     SETTING = auto()
 

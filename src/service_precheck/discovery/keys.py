@@ -72,17 +72,17 @@ CATEGORIES = {
     **dict.fromkeys(("broker", "mq"), Category.QUEUE),
     "cache": Category.CACHE,
 }
-# After these words, a name still means the server itself, unlike `mongo-express` or `KAFKA_UI`.
-_QUALIFIERS = {
-    *("conn", "connect", "connection", "bootstrap", "cluster", "server", "service", "svc", "url"),
-    *("config", "default", "main", "master", "primary", "ha", "direct", "headless", "internal"),
-    *("replica", "replicas", "read", "reader", "readonly", "write", "writer", "ro", "rw", "pool"),
-    *("pooler", "private", "sync", "async", "prisma", "alchemy", "session", "sessions", "queue"),
-}
 # A host with one of these words is another member of the same database.
 _ROLES = {
     *("read", "reader", "readonly", "only", "ro", "replica", "replicas", "secondary", "slave"),
     *("standby", "write", "writer", "rw", "primary", "master", "sentinel"),
+}
+# After these words, a name still means the server itself, unlike `mongo-express` or `KAFKA_UI`.
+_QUALIFIERS = {
+    *("conn", "connect", "connection", "bootstrap", "cluster", "server", "service", "svc", "url"),
+    *("config", "default", "main", "ha", "direct", "headless", "internal", "pool", "pooler"),
+    *("private", "sync", "async", "prisma", "alchemy", "session", "sessions", "queue"),
+    *(_ROLES - {"sentinel"}),
 }
 # After a backing service, these words belong to the ending, as in `DB_CONNECTION_URL`.
 _ENDING_STARTS = ("cluster", "conn", "connection", "jdbc", "server", "url")
@@ -148,6 +148,7 @@ class Key(NamedTuple):
     subject: the words that say what an address, a port or a driver is for.
     ending: the word that gives the meaning.
     is_doubtful: True if it may only end like an address, as `support` and `ghost` do.
+    is_database: True if something besides the name shows that the subject is a database.
     """
 
     name: str
@@ -156,6 +157,7 @@ class Key(NamedTuple):
     subject: tuple[str, ...] = ()
     ending: str = ""
     is_doubtful: bool = False
+    is_database: bool = False
 
     @property
     def connection(self) -> str:
@@ -188,7 +190,7 @@ class Key(NamedTuple):
     def category(self) -> Category | None:
         """The category that the subject names with a general word, as in `DB_HOST`."""
         # Error trackers and mailers have a DSN, too, but they say so.
-        if self.name == "DSN" or self.words[-1:] == ("datasource",):
+        if self.is_database or self.name == "DSN" or self.words[-1:] == ("datasource",):
             return Category.DATABASE
         words = [word for word in self.subject if not _is_qualifier(word)]
         return CATEGORIES.get(words[-1]) if words else None

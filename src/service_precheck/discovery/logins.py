@@ -58,14 +58,26 @@ def for_variable(
     if settings.values.get(name) != values[name]:
         # The application may not accept the quotes around the value.
         return None
+    key = key_named(name)
+    if _is_further_database(settings, key):
+        key = key._replace(is_database=True)
     with suppress(Skip, UsageError):
-        addresses = servers_in(settings, name)
+        addresses = servers_in(settings, key)
         if not addresses:
             return _vault(settings, name)
         is_one = len({one.service for one in addresses if not one.is_assumed}) < 2
         if is_one and not any(map(_is_endpoint, addresses)):
-            return _server(settings, name, addresses, environment)
+            return _server(settings, key, addresses, environment)
     return None
+
+
+def _is_further_database(settings: Settings, key: Key) -> bool:
+    """Return True for `DB_ANALYTICS_HOST` beside `DB_HOST`, or beside its own password."""
+    for end, word in enumerate(key.subject if key.says_host else (), 1):
+        if word in ("db", "database"):
+            partners = ("".join(key.subject[:end]) + "host", key.connection + "password")
+            return bool(settings.named(partners))
+    return False
 
 
 def _is_endpoint(address: Address) -> bool:
@@ -94,23 +106,43 @@ def _vault(settings: Settings, name: str) -> Server | None:
     return Server(name, [], [connection._replace(unsupported=written.unsupported)])
 
 
-def for_guess(settings: Settings, guess: Guess) -> Server | None:
-    """Return the login to a server that `auto` has found, or None if no setting has one."""
+def for_guess(settings: Settings, guess: Guess) -> list[tuple[Guess, Server]]:
+    """Return the logins to a server that `auto` has found: none, or one for each database.
+
+    Each comes with its share of the guess's settings.
+    """
+    servers = _logins(settings, guess)
+    if not servers:
+        return []
+    doubts = tuple(_conflicts([server.connections[0] for server in servers]))
+    best, *others = sorted(_without_parts(servers), key=_care, reverse=True)
+    if _borrows_password(best.connections[0]) and _has_others(settings, guess):
+        doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
+    if doubts:
+        doubtful = [one._replace(unsupported=one.unsupported + doubts) for one in best.connections]
+        return [(guess, best._replace(connections=doubtful))]
+    # Redis always has its numbered databases.
+    by_database = {best.connections[0].database: best}
+    for server in () if guess.is_cache else others:
+        if server.connections[0].database and _is_complete(server):
+            by_database.setdefault(server.connections[0].database, server)
+    further = [server for server in by_database.values() if server is not best]
+    rest = tuple(name for name in guess.settings if name not in {one.setting for one in further})
+    shares = [(guess._replace(settings=(server.setting,)), server) for server in further]
+    return [(guess._replace(settings=rest), best), *shares]
+
+
+def _logins(settings: Settings, guess: Guess) -> list[Server]:
+    """Return a server for each setting of a guess that has a login."""
     servers = []
     for name in guess.settings[:MAX_SETTINGS]:
         with suppress(Skip, UsageError):
-            server = _server(settings, name, servers_in(settings, name), settings.exact)
+            key = key_named(name)
+            server = _server(settings, key, servers_in(settings, key), settings.exact)
             at_guess = (_at(guess, connection) for connection in server.connections)
             if connections := [one for one in at_guess if one.hosts and has_login(one)]:
                 servers.append(Server(name, guess.addresses, connections))
-    if not servers:
-        return None
-    doubts = tuple(_conflicts([server.connections[0] for server in servers]))
-    best = max(_without_parts(servers), key=lambda server: _care(server.connections[0]))
-    if _borrows_password(best.connections[0]) and _has_others(settings, guess):
-        doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
-    connections = [one._replace(unsupported=one.unsupported + doubts) for one in best.connections]
-    return best._replace(connections=connections)
+    return servers
 
 
 def _borrows_password(connection: Connection) -> bool:
@@ -122,7 +154,7 @@ def _has_others(settings: Settings, guess: Guess) -> bool:
     """Return True if the settings name another server of the same kind."""
     for name in settings.values:
         with suppress(Skip):
-            for address in servers_in(settings, name):
+            for address in servers_in(settings, key_named(name)):
                 is_other = (address.host, address.port) not in guess.places
                 if is_other and address.service is guess.addresses[0].service:
                     return True
@@ -153,13 +185,17 @@ def _without_parts(servers: list[Server]) -> list[Server]:
     ]
 
 
-def _care(connection: Connection) -> tuple[object, ...]:
-    """Return a rank for the connections to one server. The strictest one comes last."""
-    remedies = [setting.unless for setting in connection.unsupported]
-    is_complete = not {Remedy.USER, Remedy.PASSWORD}.intersection(remedies)
-    may_demand_more = bool(remedies) or any(may_demand(*one[:2]) for one in connection.unknown)
-    is_exact = not connection.is_inferred
-    return is_complete, may_demand_more, connection.demands.tls, is_exact, bool(connection.database)
+def _is_complete(server: Server) -> bool:
+    """Return False if the user or the password is in doubt."""
+    remedies = {setting.unless for setting in server.connections[0].unsupported}
+    return remedies.isdisjoint((Remedy.USER, Remedy.PASSWORD))
+
+
+def _care(server: Server) -> tuple[bool, bool, Tls, bool]:
+    """Return a rank for the logins to one server. The strictest complete one has the highest."""
+    first = server.connections[0]
+    may_demand_more = bool(first.unsupported) or any(may_demand(*one[:2]) for one in first.unknown)
+    return _is_complete(server), may_demand_more, first.demands.tls, bool(first.database)
 
 
 def _conflicts(connections: list[Connection]) -> Iterator[Unsupported]:
@@ -172,16 +208,16 @@ def _conflicts(connections: list[Connection]) -> Iterator[Unsupported]:
 
 
 def _server(
-    settings: Settings, name: str, addresses: list[Address], environment: Mapping[str, str]
+    settings: Settings, key: Key, addresses: list[Address], environment: Mapping[str, str]
 ) -> Server:
     """Return the connections for a setting that has these addresses. Raises UsageError."""
-    key, value = key_named(name), settings.values[name]
+    name, value = key.name, settings.values[key.name]
     if kind_of(value).format is Format.BARE and "://" not in value:
         found = _for_hosts(key, addresses, environment)
     else:
         texts = [text.outline for text in reader.brokers_in(Text(value))] or strings_in(value)
         found = [_for_string(text, addresses, environment) for text in texts]
-    sources = Sources((name, *addresses[0].partners)) if addresses else Sources((name,))
+    sources = Sources((name, *addresses[0].partners))
     completed = [_complete(settings, key, one._replace(sources=sources)) for one in found]
     return Server(name, addresses, completed)
 

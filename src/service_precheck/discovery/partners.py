@@ -11,6 +11,7 @@ A password must reach only its own server. These are all the rules:
 
 import re
 from typing import NamedTuple
+from urllib.parse import urlencode
 
 from service_precheck.connections.connection import Connection, Remedy, Unsupported
 from service_precheck.core.errors import ErrorKind, InvalidInput
@@ -25,6 +26,8 @@ _USERS = ("user", "username")
 _PASSWORDS = ("password", "pass", "passwd", "pwd", "pw", "userpassword")
 _PASSWORD_FILES = tuple(f"{ending}file" for ending in _PASSWORDS)
 _DATABASES = ("database", "databasename", "dbname", "db", "name")
+_AUTH_SOURCES = ("authsource", "authdb", "authenticationdatabase")
+_MASTERS = ("master", "mastername", "masterset")
 # This file of libpq lists the passwords of several servers.
 _OTHER_FORMAT = "PGPASSFILE"
 
@@ -41,7 +44,7 @@ SERVICES = {
     "postgresql": Service(_DATABASES, allows_empty_password=True),
     "mysql": Service(_DATABASES, allows_empty_password=True),
     "clickhouse": Service(_DATABASES, needs_user=False, allows_empty_password=True),
-    "mongodb": Service(("authsource", "authdb", "authenticationdatabase", *_DATABASES)),
+    "mongodb": Service(_DATABASES),
     "redis": Service(("database", "db"), needs_user=False),
     "amqp": Service(("vhost", "virtualhost")),
     "elasticsearch": Service(()),
@@ -62,6 +65,8 @@ class Partners:
             connection = self._with_sentinel(connection)
         if not connection.password:
             connection = self._with_login(connection, service)
+        if connection.scheme == "mongodb" and "authSource=" not in connection.query:
+            connection = self._with_auth_source(connection)
         # In MongoDB's URL, a database would also change where the server looks for the user.
         is_whole = connection.scheme == "mongodb" and not connection.is_inferred
         is_unclear = connection.sources.password == self._address.name and self._rivals()
@@ -73,15 +78,30 @@ class Partners:
         """Add the primary's name, and the sentinels' own login, as in `REDIS_SENTINEL_PASSWORD`."""
         shorter = self._address.prefixes.without_role
         own = [(*shorter, "sentinel")]
-        masters = self._find([*own, shorter], ("master", "mastername", "masterset"))
+        masters = self._find([*own, shorter], _MASTERS) + self._find(own, ("name", "service"))
         users, passwords = self._find(own, _USERS), self._find(own, _PASSWORDS)
         self._prefixes = [prefix for prefix in self._prefixes if "sentinel" not in prefix]
+        if connection.is_inferred and not masters:
+            unnamed = doubt("no setting names the sentinels' primary", Remedy.PRIMARY)
+            connection = connection._replace(unsupported=(*connection.unsupported, unnamed))
         return connection._replace(
             primary_name=connection.primary_name or self._first(masters),
             sentinel_user=connection.sentinel_user or self._first(users),
             sentinel_password=connection.sentinel_password or Password(self._first(passwords)),
             sources=connection.sources._replace(others=(*masters[:1], *users[:1], *passwords[:1])),
         )
+
+    def _with_auth_source(self, connection: Connection) -> Connection:
+        """Add the database in which MongoDB looks for the user."""
+        names = self._find(self._prefixes, _AUTH_SOURCES)[:1]
+        if not names:
+            return connection
+        parameters = (
+            connection.query,
+            urlencode({"authSource": self._first(names)}, errors="replace"),
+        )
+        sources = connection.sources._replace(others=tuple(names))
+        return connection._replace(query="&".join(filter(None, parameters)), sources=sources)
 
     def _with_login(self, connection: Connection, service: Service) -> Connection:
         """Add the login of the first prefix that has any part of one."""
@@ -173,7 +193,7 @@ class Partners:
 
     def _places(self, name: str) -> set[tuple[str, int | None]]:
         try:
-            return {(one.host, one.port) for one in servers_in(self._settings, name)}
+            return {(one.host, one.port) for one in servers_in(self._settings, key_named(name))}
         except Skip:
             return set()
 

@@ -40,7 +40,7 @@ def servers_for_auto(settings: Settings, name: str) -> list[Address]:
     is_expected = key.is_address and bool(key.backing_service or key.category)
     try:
         # Object stores are often far away, and few applications need them to start.
-        found = [one for one in servers_in(settings, name) if one.service is not S3]
+        found = [one for one in servers_in(settings, key) if one.service is not S3]
     except Skip:
         if is_expected:
             raise
@@ -54,13 +54,10 @@ def servers_for_auto(settings: Settings, name: str) -> list[Address]:
     return found
 
 
-def servers_in(settings: Settings, name: str) -> list[Address]:
+def servers_in(settings: Settings, key: Key) -> list[Address]:
     """Return the backing services in a setting, each with a port. Raises Skip."""
-    value = settings.values[name]
-    if not value:
-        return []
-    key = key_named(name)
-    if key.meaning in (Meaning.CREDENTIAL, Meaning.PORT):
+    value = settings.values[key.name]
+    if not value or key.meaning in (Meaning.CREDENTIAL, Meaning.PORT):
         return []
     if len(value) > MAX_VALUE_LENGTH:
         raise Skip("its value is too long")

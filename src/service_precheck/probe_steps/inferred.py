@@ -5,13 +5,15 @@ must neither expose the password nor keep a healthy application down:
 
 - If only a name or a port suggests the protocol, the server must answer in it before it gets the
   password. If it answers in another one, or only over TLS, the check of plain `auto` applies.
-- If no setting names a database, the default one need not exist.
+- If no setting names a database, the default one need not exist. If none shows where MongoDB has
+  the user, it may be in the application's database, or in `admin`.
 - `auto#login` does not wait for a certificate that it cannot verify, because the application may
   trust another authority. It sends no password to such a server.
 """
 
 import os
 from collections.abc import Callable
+from contextlib import suppress
 
 from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady
@@ -38,6 +40,12 @@ _NEEDS_LOGIN = (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN)
 _FOREIGN = (Cause.PROTOCOL, Cause.CLOSED_EARLY, Cause.MISSING_OBJECT, Cause.REDIRECT)
 # The application may have a file that the gate lacks, or may not check the certificate.
 _CANNOT_VERIFY = {*TLS_CAUSES, Cause.LOCAL} - {Cause.TLS_PLAINTEXT}
+# The member of `any(postgresql://..., mysql://...)` that has the wrong protocol reports these.
+_OTHER_DATABASE = (Cause.REFUSED, Cause.NO_REPLY, Cause.PROTOCOL)
+_ONE_IS_ENOUGH = (
+    "no setting shows whether this is PostgreSQL or MySQL, so the gate tries both; "
+    "if the other one answers, read only its lines"
+)
 # A probe without credentials needs these options, too.
 _WAY_TO_SERVER = ("attempt-timeout", "cert", "prefix", "proxy", "server-name", "srv", "unix-socket")
 
@@ -54,23 +62,34 @@ def probe(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
     inference = target.inference
     assert inference
     if inference.is_lenient:
-        return lenient.probe(target, attempt)
+        return _with_place_for_options(target, attempt, lenient.probe(target, attempt))
     verdict = _check_protocol(target, inference, attempt) if inference.must_show_protocol else None
     verdict = verdict or _log_in(target, attempt, log_in)
-    if verdict.ready or not target.found_in:
+    if verdict.ready:
         return verdict
-    if verdict.cause in _CANNOT_VERIFY and not verdict.shortage:
-        anonymous = _without_login(target).without(CERT, cert_key_option(target))
-        answer = lenient.probe(anonymous, attempt)
+    if target.found_in and verdict.cause in _CANNOT_VERIFY and not verdict.shortage:
         way = f"write {_written(target)}#ca=PATH, or #insecure in place of #ca="
         if verdict.cause is Cause.LOCAL:
             way = "give the gate access to the file"
-        return _unchecked(answer, attempt, verdict.seen, way)
+        anonymous = _without_login(target).without(CERT, cert_key_option(target))
+        return _unchecked(lenient.probe(anonymous, attempt), attempt, verdict.seen, way)
+    # MongoDB's own hint is for a URL.
+    if verdict.cause is Cause.AUTH_REFUSED and (not verdict.hint or _is_mongodb_host(target)):
+        names = ", ".join(inference.settings)
+        return verdict.replace(hint=f"check that the user exists, and the values of {names}")
+    if inference.is_assumed and verdict.cause in _OTHER_DATABASE:
+        return verdict.replace(hint=_ONE_IS_ENOUGH)
     if not attempt.accepted:
         return lenient.with_way_out(target, verdict)
-    if "#" in verdict.hint:
-        return verdict.replace(hint=f"{verdict.hint} (in a further target: {_written(target)}#...)")
-    return verdict
+    return _with_place_for_options(target, attempt, verdict)
+
+
+def _with_place_for_options(target: Target, attempt: Attempt, verdict: Verdict) -> Verdict:
+    """Return a verdict whose hint shows where its options belong, because `auto` has none."""
+    names_option = "add #" in verdict.hint or "with #" in verdict.hint
+    if not (target.found_in and attempt.accepted and names_option):
+        return verdict
+    return verdict.replace(hint=f"{verdict.hint} (in a further target: {_written(target)}#...)")
 
 
 def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> Verdict | None:
@@ -80,18 +99,24 @@ def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> V
         return None
     anonymous = _without_login(target)
     verdict = _ask(anonymous, attempt)
-    is_enough = not (inference.is_demanding or wants_tls(target) or server.is_mysql)
-    if verdict.cause in _FOREIGN and is_enough:
-        answer = lenient.probe(anonymous, attempt)
-        if not answer.ready:
-            return answer
-        # Behind a proxy, the right server may have started between the two connections.
-        verdict = _ask(anonymous, attempt)
-        if verdict.cause in _FOREIGN and not server.is_mysql:
-            reason = f"the server does not answer in plain {target.scheme.name}"
-            way = f"write SCHEME://{target.where()}{LOGIN}, with its protocol and its TLS options"
-            return _unchecked(answer, attempt, reason, way)
-    server.has_shown_protocol = verdict.ready or verdict.cause in _NEEDS_LOGIN
+    if not (inference.is_demanding or wants_tls(target) or server.is_mysql):
+        reason = f"the server does not answer in plain {target.scheme.name}"
+        way = f"write SCHEME://{target.where()}{LOGIN}, with its protocol and its TLS options"
+        is_silent = verdict.cause is Cause.NO_REPLY and not any(attempt.greetings)
+        if inference.is_assumed and is_silent:
+            # Another database waits for more. For plain `auto`, an open connection is enough.
+            return _unchecked(ready(verdict.seen), attempt, reason, way)
+        if verdict.cause in _FOREIGN:
+            answer = lenient.probe(anonymous, attempt)
+            if not answer.ready:
+                return answer
+            # Behind a proxy, the right server may have started between the two connections.
+            verdict = _ask(anonymous, attempt)
+            if verdict.cause in _FOREIGN and not server.is_mysql:
+                return _unchecked(answer, attempt, reason, way)
+    # An option such as `#index=` may accept a server that is not ready as a whole.
+    may_suffice = inference.is_demanding and verdict.cause is Cause.NOT_READY
+    server.has_shown_protocol = verdict.ready or verdict.cause in _NEEDS_LOGIN or may_suffice
     return None if server.has_shown_protocol else verdict
 
 
@@ -113,6 +138,10 @@ def _log_in(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
         return log_in(target, attempt)
     except NotReady as error:
         verdict = error.verdict
+    may_be_in_admin = _is_mongodb_host(target) and target.path != "/" and not target.query
+    if verdict.cause is Cause.AUTH_REFUSED and may_be_in_admin:
+        with suppress(NotReady):
+            return log_in(target.replace(path="/"), attempt)
     # RabbitMQ's database is a vhost.
     is_vhost = verdict.cause is Cause.MISSING_OBJECT and target.scheme.name in ("amqp", "amqps")
     if target.path != "/" or not (verdict.cause is Cause.NO_SUCH_DATABASE or is_vhost):
@@ -123,6 +152,12 @@ def _log_in(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
     if target.needs_login:
         return verdict
     return ready(f"{attempt.accepted[-1]} accepts the login; no setting names a database")
+
+
+def _is_mongodb_host(target: Target) -> bool:
+    """Return True for `MONGO_HOST`. Unlike a URL, it does not show which database has the user."""
+    is_inferred = bool(target.inference and target.inference.must_show_protocol)
+    return is_inferred and target.scheme.name == "mongodb"
 
 
 def _without_login(target: Target) -> Target:
@@ -151,7 +186,7 @@ def _unchecked(answer: Verdict, attempt: Attempt, reason: str, way: str) -> Verd
 
 
 def _written(target: Target) -> str:
-    """Return the target that means the same as one of `auto#login`, and can take options."""
+    """Return the target that means the same as one of `auto`, and can take options."""
     assert target.inference
-    setting = target.inference.settings[0]
+    setting = (target.inference.settings or target.found_in)[0]
     return f"env({setting})" if setting in os.environ else f"{target.address()}{LOGIN}"

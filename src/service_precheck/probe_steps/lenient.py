@@ -68,8 +68,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         if verdict.cause is not Cause.AUTH_REQUIRED:
             seen += f" ({verdict.seen})"
         return Verdict(None, seen, retry_after=verdict.retry_after)
-    # The hints about other replies recommend options that such a target does not have.
-    keeps_hint = not attempt.accepted or verdict.cause is Cause.FORBIDDEN
+    # The hints about other replies assume that the user has chosen the protocol.
+    keeps_hint = not attempt.accepted or verdict.cause in (Cause.FORBIDDEN, Cause.NOT_READY)
     return with_way_out(target, verdict if keeps_hint else verdict.replace(hint=""))
 
 

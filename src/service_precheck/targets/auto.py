@@ -7,7 +7,7 @@ from service_precheck.core.errors import InvalidInput
 
 from .groups import AUTO, Node, is_auto
 from .masking import mask
-from .target import OPTIONAL, TIMEOUT, Form, Option, Scheme, Target
+from .target import INTERVAL, OPTIONAL, TIMEOUT, Form, Option, Scheme, Target
 from .values import FLAG, PATH, TEXT
 
 
@@ -57,6 +57,7 @@ SCHEME = Scheme(
             "3m for others, and never with --timeout)"
         ),
         OPTIONAL.replace(meaning="report the servers, but do not wait for them"),
+        INTERVAL,
     ),
     check=_check,
     common=(),

@@ -386,12 +386,14 @@ class Inference(NamedTuple):
 
     settings: the names of the settings that it has used. The first one has the address.
     is_lenient: True if any answer is enough, as for plain `auto`.
+    is_assumed: True if the server may be PostgreSQL or MySQL, and this target is one of the two.
     must_show_protocol: True if the server must answer in the scheme's protocol before any login.
     is_demanding: True if the user's options ask for more than an answer.
     """
 
     settings: tuple[str, ...] = ()
     is_lenient: bool = False
+    is_assumed: bool = False
     must_show_protocol: bool = False
     is_demanding: bool = False
 

@@ -123,7 +123,7 @@ def test_redis(enter: Enter) -> None:
 
 
 def test_mongodb() -> None:
-    """As in drivers, the server looks for the user in the named database."""
+    """The user may be in the named database, or in `admin`. No setting need show the product."""
     with MongoDB(login=("root", "secret")) as server:
         variables = login("MONGO", server.place, DB="shop")
         url = f"mongodb://{server.place}/shop"
@@ -133,6 +133,9 @@ def test_mongodb() -> None:
         server.add_user("app", PASSWORD, "SCRAM-SHA-256", database="shop")
         with client(url, username="app", password=PASSWORD) as driver:
             assert (cause(variables), reads(driver)) == (None, True)
+        assert cause(variables | {"MONGO_USER": "root", "MONGO_PASSWORD": "secret"}) is None
+        verdict = ask_with("env(DB_HOST)", **login("DB", server.place))
+        assert (verdict.ready, verdict.login_unchecked) == (True, True)
 
 
 def test_rabbitmq(authority: Authority) -> None:

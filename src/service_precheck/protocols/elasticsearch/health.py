@@ -144,6 +144,8 @@ def check_health(target: Target, health: Json, peer: str) -> str:
         hint = "`GET /_cluster/allocation/explain` shows why a shard is unassigned"
         if status == "yellow":
             hint = "add a node for the replicas, or use #status=yellow, which ignores replicas"
+        elif not indexes:
+            hint += "; if it belongs to another application, name your own index with #index=NAME"
         raise blocked(Cause.NOT_READY, seen, hint)
     if nodes < min_nodes:
         verb = "is" if min_nodes == 1 else "are"

@@ -15,7 +15,7 @@ from service_precheck.core.secrets import Secrets
 from service_precheck.net.addresses import is_address, one_spelling
 from service_precheck.targets.advice import misplaced
 from service_precheck.targets.groups import GROUP_OPTION_NAMES, Group, GroupKind, Node
-from service_precheck.targets.options.readiness import DATABASE
+from service_precheck.targets.options.readiness import DATABASE, SENTINEL
 from service_precheck.targets.options.security import (
     AWS_IAM,
     CA,
@@ -45,6 +45,7 @@ _REMEDIES = {
     Remedy.USER: (USER,),
     Remedy.PASSWORD: _PASSWORD_OPTIONS,
     Remedy.DATABASE: (DATABASE,),
+    Remedy.PRIMARY: (SENTINEL,),
     Remedy.SETTING: (),
 }
 

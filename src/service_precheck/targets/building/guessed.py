@@ -13,7 +13,15 @@ from service_precheck.discovery.values import Address
 from service_precheck.net.addresses import one_spelling
 from service_precheck.targets.auto import IGNORE, LOGIN
 from service_precheck.targets.groups import Node, is_auto, leaves, map_leaves
-from service_precheck.targets.target import ON_TIMEOUT, OPTIONAL, TIMEOUT, Given, Target, quoted
+from service_precheck.targets.target import (
+    INTERVAL,
+    ON_TIMEOUT,
+    OPTIONAL,
+    TIMEOUT,
+    Given,
+    Target,
+    quoted,
+)
 from service_precheck.targets.templates.template import Phrase, TargetTemplate
 
 from . import inferred
@@ -63,11 +71,10 @@ def discover(
     found = guesses.search(settings, auto[IGNORE], explicit, pod)
     nodes = []
     for guess in found.guesses:
-        if auto[LOGIN]:
-            server = _with_login(guess, settings, environment)
-        else:
-            server = inferred.without_login(guess.addresses)
-        nodes.append(_node(guess, server, _options(guess, auto, has_timeout)))
+        servers = logins.for_guess(settings, guess) if auto[LOGIN] else []
+        built = [(share, _with_login(server, settings, environment)) for share, server in servers]
+        for share, node in built or [(guess, inferred.without_login(guess.addresses))]:
+            nodes.append(_finished(node, share, auto, has_timeout))
     return Discovery(tuple(nodes), found.skipped, settings.service_links)
 
 
@@ -105,17 +112,19 @@ def _options(guess: guesses.Guess, auto: Target, has_timeout: bool) -> Given:
     return (TIMEOUT.name, timeout), (ON_TIMEOUT.name, "start")
 
 
-def _node(guess: guesses.Guess, server: Node, options: Given) -> Node:
-    found_in = tuple(map(shown, guess.settings))
-    node = map_leaves(server, lambda target: target.replace(found_in=found_in))
-    return node.replace(given=node.given + options)
+def _finished(node: Node, guess: guesses.Guess, auto: Target, has_timeout: bool) -> Node:
+    """Return a node with its evidence, and with the options of `auto`."""
+
+    def found(target: Target) -> Target:
+        target = target.replace(found_in=tuple(map(shown, guess.settings)))
+        return target.with_default(INTERVAL, auto[INTERVAL])
+
+    node = map_leaves(node, found)
+    return node.replace(given=node.given + _options(guess, auto, has_timeout))
 
 
-def _with_login(guess: guesses.Guess, settings: Settings, environment: Mapping[str, str]) -> Node:
+def _with_login(server: logins.Server, settings: Settings, environment: Mapping[str, str]) -> Node:
     """Return the targets that log in to a server. A problem with a value only prevents that."""
-    server = logins.for_guess(settings, guess)
-    if server is None:
-        return inferred.without_login(guess.addresses)
     builder = Builder(Variables(settings.exact), probed=True)
     check = partial(builder.checked, template=TargetTemplate("", Phrase(), ()))
     is_variable = server.setting in environment

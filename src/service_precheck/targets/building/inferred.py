@@ -24,6 +24,7 @@ from service_precheck.discovery import logins
 from service_precheck.discovery.guesses import connection_to
 from service_precheck.discovery.logins import Server
 from service_precheck.discovery.partners import doubt as doubting
+from service_precheck.discovery.servers import USUAL_DATABASES
 from service_precheck.discovery.settings import shown
 from service_precheck.discovery.values import Address
 from service_precheck.net.addresses import host_port
@@ -53,11 +54,13 @@ _OF_CONNECTION = {
         *security.CREDENTIAL_OPTIONS,
     )
 }
+_DATABASES = {service.name for service in USUAL_DATABASES}
 # The options that settle a doubt.
 _REMEDIES = {
     Remedy.USER: "#user=NAME",
     Remedy.PASSWORD: "#password-env=VARIABLE",
     Remedy.DATABASE: "#database=NAME",
+    Remedy.PRIMARY: "#sentinel=NAME",
     Remedy.SETTING: "",
     Remedy.TLS_MODE: "#ca=PATH",
     Remedy.CA: "#ca=PATH",
@@ -124,7 +127,9 @@ def for_server(
                 raise UsageError(doubt.error._replace(correction=advice))
             return withholding(server, doubt, common, is_variable=is_variable)
         inference = Inference(
-            must_show_protocol=_must_show_protocol(connection, server), is_demanding=is_demanding
+            is_assumed=len({one.scheme for one in server.connections} & _DATABASES) > 1,
+            must_show_protocol=_must_show_protocol(connection, server),
+            is_demanding=is_demanding,
         )
         try:
             nodes.append(check(_strict(connection, written, inference)))
