@@ -110,6 +110,8 @@ LOGINS = {
         "rediss://:pw@kv:6379/",
     "REDIS_HOST=kv | REDIS_PASSWORD=pw | REDIS_SCHEME=rediss://": "rediss://:pw@kv:6379/",
     "ES_HOST=a | ES_USER=app | ES_PASSWORD=pw | ES_USE_HTTPS=1": "elasticsearch://app:pw@a:9200/#tls",
+    "ES_URL=https://app:pw@a:1 | ES_VERIFY_CERTS=true": "elasticsearch://app:pw@a:1/#tls",
+    "ES_URL=http://app:pw@a:1 | ES_CA_CERT=/ca": "elasticsearch://app:pw@a:1/",
     "ES_HOST=a | ES_USER=app | ES_PASSWORD=pw | ES_PORT=443": "elasticsearch://app:pw@a:443/#tls",
     "ES_HOST=a | ES_USER=app | ES_PASSWORD=pw | ES_URL=https://a:9200":
         "elasticsearch://app:pw@a:9200/#tls",
@@ -223,6 +225,12 @@ def test_options_and_other_values(settings: str, options: str, expected: str) ->
     assert node.spelled().removesuffix("&perfstandbyok=true") == expected
 
 
+def test_a_key_needs_the_login() -> None:
+    """For Redis, this option does not name the key of a certificate."""
+    with pytest.raises(UsageError, match="to log in, write"):
+        nodes("REDIS_HOST=a | REDIS_URL=redis://b | REDIS_PASSWORD=pw", "env(REDIS_HOST)#key=warm")
+
+
 def test_a_variable_in_a_longer_target() -> None:
     """Only a whole `env(NAME)` means the connection."""
     found = nodes(PG, "dns://env(DB_HOST)", "env(DB_HOST):env(DB_PORT)", "mysql://env(DB_HOST)")
@@ -262,6 +270,12 @@ def test_several_databases_on_one_server() -> None:
     found = [one for node in nodes(settings, "auto#login#interval=1s") for one in leaves(node)]
     assert spelled(found) == f"{SHOP}_cache#interval=1s {SHOP}#interval=1s"
     assert [target.found_in for target in found] == [("A_URL", "C_URL", "PGHOST"), ("B_URL",)]
+
+
+def test_several_kinds_of_servers_in_one_value() -> None:
+    """None of them gets the password."""
+    found = nodes("A_HOSTS=db:5432,kv:6379 | A_USER=app | A_PASSWORD=pw", "auto#login")
+    assert [node.name for node in found] == ["postgresql://db:5432/", "redis://kv:6379/"]
 
 
 def test_one_password_of_libpq_for_two_servers() -> None:

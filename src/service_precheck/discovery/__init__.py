@@ -3,6 +3,8 @@
 | module | what it knows |
 |---|---|
 | `guesses` | `search(settings)`: the servers with their evidence, and the skipped settings |
+| `choices` | which logins `auto#login` uses for one of these servers |
+| `named` | which server `env(NAME)` means |
 | `logins` | the whole connection to which a setting belongs |
 | `partners` | which settings supply its user, password and database, and when that is unclear |
 | `tls` | what separate settings such as `DB_SSLMODE` demand |

@@ -166,9 +166,8 @@ class Partners:
             is_name = "://" not in value and "@" not in value and "=" not in value
             if is_name and (value.isdecimal() or not connection.scheme.startswith("redis")):
                 sources = connection.sources._replace(database=name)
-                return connection._replace(
-                    database=value.removeprefix("/") and value, sources=sources
-                )
+                # `/` is RabbitMQ's default vhost.
+                return connection._replace(database="" if value == "/" else value, sources=sources)
         return connection
 
     def _rivals(self, prefix: tuple[str, ...] = ()) -> str:

@@ -85,14 +85,16 @@ class _Setting(NamedTuple):
     value: str
 
 
-def tls_settings(settings: Settings, address: Key, own: Demands | None = None) -> TlsSettings:
-    """Return the demands for an address. If it is a driver's string, `own` has its demands."""
+def tls_settings(
+    settings: Settings, address: Key, own: Tls = Tls.UNSPECIFIED, *, has_string: bool = False
+) -> TlsSettings:
+    """Return the demands for an address whose value demands `own`, and may be a driver's string."""
     modes: dict[str, Tls] = {}
     switches: list[str] = []
     others: list[_Setting] = []
     unknown: list[str] = []
-    is_vague = own is not None and not names_service(address.prefixes.shared)
-    for setting in _about_tls(settings, address, has_string=own is not None):
+    is_vague = has_string and not names_service(address.prefixes.shared)
+    for setting in _about_tls(settings, address, has_string=has_string):
         name, word = setting.name, setting.value.lower().replace("_", "-")
         if is_vague and not re.fullmatch(_ABOUT_CLIENT, setting.ending):
             continue
@@ -104,7 +106,7 @@ def tls_settings(settings: Settings, address: Key, own: Demands | None = None) -
             modes[name] = max(_MODES.get(word, Tls.OFF), modes.get(name, Tls.OFF))
         else:
             unknown.append(name)
-    mode = max([own.tls if own else Tls.UNSPECIFIED, *modes.values()])
+    mode = max([own, *modes.values()])
     if mode is Tls.OFF and not switches:
         return TlsSettings(Demands(), (), tuple(unknown))
     found = _with_others(mode, others, is_on=bool(switches))
@@ -163,7 +165,7 @@ def _about_tls(settings: Settings, address: Key, *, has_string: bool) -> Iterato
         elif _is_about_tls(words, value) and not (key.is_address and "://" in value):
             yield _Setting(key.name, ending, value)
         # A driver's string is complete, so only a host learns from the URL beside it.
-        elif not (has_string and (key == address or "://" in value)):
+        elif not (has_string and (key.name == address.name or "://" in value)):
             for name, text in re.findall(_PARAMETER, "" if key.is_skipped else value):
                 yield _Setting(key.name, re.sub("[_-]", "", name.lower()), text)
             if value.startswith(schemes) and key.prefixes.shared == address.prefixes.shared:

@@ -7,7 +7,9 @@ from typing import NamedTuple
 from service_precheck.catalogue.lookup import service_named
 from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
-from service_precheck.discovery import guesses, logins
+from service_precheck.discovery import guesses
+from service_precheck.discovery.choices import logins_for
+from service_precheck.discovery.logins import Server
 from service_precheck.discovery.settings import Settings, shown
 from service_precheck.discovery.values import Address
 from service_precheck.net.addresses import one_spelling
@@ -71,7 +73,7 @@ def discover(
     found = guesses.search(settings, auto[IGNORE], explicit, pod)
     nodes = []
     for guess in found.guesses:
-        servers = logins.for_guess(settings, guess) if auto[LOGIN] else []
+        servers = logins_for(settings, guess) if auto[LOGIN] else []
         built = [(share, _with_login(server, settings, environment)) for share, server in servers]
         for share, node in built or [(guess, inferred.without_login(guess.addresses))]:
             nodes.append(_finished(node, share, auto, has_timeout))
@@ -123,7 +125,7 @@ def _finished(node: Node, guess: guesses.Guess, auto: Target, has_timeout: bool)
     return node.replace(given=node.given + _options(guess, auto, has_timeout))
 
 
-def _with_login(server: logins.Server, settings: Settings, environment: Mapping[str, str]) -> Node:
+def _with_login(server: Server, settings: Settings, environment: Mapping[str, str]) -> Node:
     """Return the targets that log in to a server. A problem with a value only prevents that."""
     builder = Builder(Variables(settings.exact), probed=True)
     check = partial(builder.checked, template=TargetTemplate("", Phrase(), ()))

@@ -23,15 +23,24 @@ from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.discovery import logins
 from service_precheck.discovery.guesses import connection_to
 from service_precheck.discovery.logins import Server
-from service_precheck.discovery.partners import doubt as doubting
+from service_precheck.discovery.named import server_named
+from service_precheck.discovery.partners import doubt
 from service_precheck.discovery.servers import USUAL_DATABASES
 from service_precheck.discovery.settings import shown
 from service_precheck.discovery.values import Address
 from service_precheck.net.addresses import host_port
 from service_precheck.targets.groups import GroupKind, Node, leaves, map_leaves
-from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import DATABASE
-from service_precheck.targets.options.security import INSECURE, TOKEN_FILE, USER
+from service_precheck.targets.options.security import (
+    CA,
+    CREDENTIAL_OPTIONS,
+    INSECURE,
+    LOGIN,
+    SERVER_NAME,
+    TLS,
+    TOKEN_FILE,
+    USER,
+)
 from service_precheck.targets.target import COMMON, Form, Given, Inference, Target
 from service_precheck.targets.templates.template import OptionTemplate, TargetTemplate
 
@@ -45,14 +54,8 @@ Check = Callable[[Node], Node]
 _COMMON = {option.name for option in COMMON}
 # These options only describe the connection. All others ask for more than an answer.
 _OF_CONNECTION = {
-    option.name
-    for option in (
-        *COMMON,
-        DATABASE,
-        security.TLS,
-        *security.TLS_OPTIONS,
-        *security.CREDENTIAL_OPTIONS,
-    )
+    *_COMMON,
+    *(option.name for option in (DATABASE, TLS, CA, SERVER_NAME, INSECURE, *CREDENTIAL_OPTIONS)),
 }
 _DATABASES = {service.name for service in USUAL_DATABASES}
 # The options that settle a doubt.
@@ -77,7 +80,7 @@ def for_variable(
     name = template.whole_variable
     if name in variables.unknown or variables.problems(template.variables):
         return None
-    server = logins.for_variable(variables.values, name, environment)
+    server = server_named(variables.values, name, environment)
     if server is None:
         return None
     fitting = [one for one in server.connections if _takes(one, template.options, variables)]
@@ -121,11 +124,11 @@ def for_server(
         common = tuple(pair for pair in written.given if pair[0] in _COMMON)
         if names <= _COMMON and connection.is_inferred and not has_login:
             return without_login(server.addresses, common, connection.sources.address)
-        if doubt := doubt_about(connection, written) or _lacks_tls(connection, written):
+        if reason := doubt_about(connection, written) or _lacks_tls(connection, written):
             if is_demanding:
-                advice = f"to log in, {_way_to_log_in(server, doubt, is_variable=is_variable)}"
-                raise UsageError(doubt.error._replace(correction=advice))
-            return withholding(server, doubt, common, is_variable=is_variable)
+                advice = f"to log in, {_way_to_log_in(server, reason, is_variable=is_variable)}"
+                raise UsageError(reason.error._replace(correction=advice))
+            return withholding(server, reason, common, is_variable=is_variable)
         inference = Inference(
             is_assumed=len({one.scheme for one in server.connections} & _DATABASES) > 1,
             must_show_protocol=_must_show_protocol(connection, server),
@@ -180,9 +183,7 @@ def _lacks_tls(connection: Connection, written: Target) -> Unsupported | None:
     """Return a doubt if separate settings demand TLS, which the scheme leaves to its driver."""
     is_demanded = connection.demands.tls >= Tls.ENCRYPTED and connection.sources.others
     if is_demanded and logins.has_login(connection) and not written.scheme.has(INSECURE):
-        return doubting(
-            f"the gate cannot apply {shown(connection.sources.others[0])} to this server"
-        )
+        return doubt(f"the gate cannot apply {shown(connection.sources.others[0])} to this server")
     return None
 
 
@@ -206,25 +207,23 @@ def without_login(addresses: list[Address], given: Given = (), names: tuple[str,
 
 
 def withholding(
-    server: Server, doubt: Unsupported, given: Given = (), *, is_variable: bool
+    server: Server, reason: Unsupported, given: Given = (), *, is_variable: bool
 ) -> Node:
     """Return the targets of plain `auto` for a server, with one warning that explains the doubt."""
-    advice = _way_to_log_in(server, doubt, is_variable=is_variable)
-    note = f"the gate does not log in, because {doubt.error.problem}; to log in, {advice}"
+    advice = _way_to_log_in(server, reason, is_variable=is_variable)
+    note = f"the gate does not log in, because {reason.error.problem}; to log in, {advice}"
     node = without_login(server.addresses, given, server.connections[0].sources.address)
     first = next(leaves(node))
     return map_leaves(node, lambda one: one.replace(notes=(note,)) if one is first else one)
 
 
-def _way_to_log_in(server: Server, doubt: Unsupported, *, is_variable: bool) -> str:
+def _way_to_log_in(server: Server, reason: Unsupported, *, is_variable: bool) -> str:
     """Return the advice to write a target that leaves no doubt."""
     connection = server.connections[0]
-    if is_variable and doubt.unless:
-        return f"write env({shown(server.setting)}){_REMEDIES[doubt.unless]}"
+    if is_variable and reason.unless:
+        return f"write env({shown(server.setting)}){_REMEDIES[reason.unless]}"
     place = host_port(server.addresses[0].host, server.addresses[0].port or 0)
-    return (
-        f"write {connection.scheme}://{place}{security.LOGIN}, with the TLS options that it needs"
-    )
+    return f"write {connection.scheme}://{place}{LOGIN}, with the TLS options that it needs"
 
 
 def _any_of(nodes: Sequence[Node]) -> Node:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
-from service_precheck.discovery import logins
 from service_precheck.discovery.formats import settings_in
 from service_precheck.discovery.keys import Meaning, key_named
+from service_precheck.discovery.named import server_named
 from service_precheck.discovery.values import Skip
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.stack import Stack
@@ -47,7 +47,7 @@ def may_hide_login(gate: ResolvedContainer, name: str) -> bool:
     value = gate.variables.get(name, "")
     if "://" not in value:
         return True
-    return "@" not in value and logins.for_variable(gate.variables, name, {}) is not None
+    return "@" not in value and server_named(gate.variables, name, {}) is not None
 
 
 def hides_port(gate: ResolvedContainer, name: str) -> bool:
@@ -64,7 +64,7 @@ def password_variable(gate: ResolvedContainer, host: str) -> str:
     """Return the variable whose password discovery sends to a host, or "" if that is unknown."""
     values = _variables(gate)
     for name in (name for name in values if host in values[name]):
-        server = logins.for_variable(values, name, {})
+        server = server_named(values, name, {})
         for connection in server.connections if server else ():
             if connection.sources.password and host in dict(connection.hosts):
                 return connection.sources.password

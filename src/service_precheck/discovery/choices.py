@@ -1,0 +1,117 @@
+"""Choose the logins of `auto#login`. Several settings may name the same server."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+
+from service_precheck.connections.connection import Connection, Remedy, Unsupported
+from service_precheck.connections.demands import Tls, may_demand
+from service_precheck.connections.hosts import Host
+from service_precheck.core.errors import UsageError
+from service_precheck.net.addresses import one_spelling
+
+from .guesses import Guess
+from .keys import key_named
+from .logins import Server, has_login, server_in
+from .partners import doubt
+from .servers import servers_in
+from .settings import Settings, shown
+from .values import Skip
+
+# If more settings name one server, the others do not count for its login.
+MAX_SETTINGS = 20
+
+
+def logins_for(settings: Settings, guess: Guess) -> list[tuple[Guess, Server]]:
+    """Return the logins to a server that `auto` has found: none, or one for each database.
+
+    Each comes with its share of the guess's settings.
+    """
+    servers = _logins(settings, guess)
+    if not servers:
+        return []
+    doubts = tuple(_conflicts([server.connections[0] for server in servers]))
+    best, *others = sorted(_without_parts(servers), key=_care, reverse=True)
+    if _borrows_password(best.connections[0]) and _has_others(settings, guess):
+        doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
+    if doubts:
+        doubtful = [one._replace(unsupported=one.unsupported + doubts) for one in best.connections]
+        return [(guess, best._replace(connections=doubtful))]
+    # Redis always has its numbered databases.
+    by_database = {best.connections[0].database: best}
+    for server in () if guess.is_cache else others:
+        if server.connections[0].database and _is_complete(server):
+            by_database.setdefault(server.connections[0].database, server)
+    further = [server for server in by_database.values() if server is not best]
+    rest = tuple(name for name in guess.settings if name not in {one.setting for one in further})
+    shares = [(guess._replace(settings=(server.setting,)), server) for server in further]
+    return [(guess._replace(settings=rest), best), *shares]
+
+
+def _logins(settings: Settings, guess: Guess) -> list[Server]:
+    """Return a server for each setting of a guess that has a login."""
+    servers = []
+    for name in guess.settings[:MAX_SETTINGS]:
+        with suppress(Skip, UsageError):
+            key = key_named(name)
+            server = server_in(settings, key, servers_in(settings, key), settings.exact)
+            at_guess = (_at(guess, connection) for connection in server.connections)
+            if connections := [one for one in at_guess if one.hosts and has_login(one)]:
+                servers.append(Server(name, guess.addresses, connections))
+    return servers
+
+
+def _borrows_password(connection: Connection) -> bool:
+    """Return True for a URL that gets PGPASSWORD, which libpq would send to any server."""
+    return connection.sources.password == connection.password_variable != ""
+
+
+def _has_others(settings: Settings, guess: Guess) -> bool:
+    """Return True if the settings name another server of the same kind."""
+    for name in settings.values:
+        with suppress(Skip):
+            for address in servers_in(settings, key_named(name)):
+                is_other = (address.host, address.port) not in guess.places
+                if is_other and address.service is guess.addresses[0].service:
+                    return True
+    return False
+
+
+def _at(guess: Guess, connection: Connection) -> Connection:
+    """Return a connection without the hosts that `#ignore=` or another setting rules out."""
+
+    def is_guessed(host: Host) -> bool:
+        places = (place for place in guess.places if place[0] == one_spelling(host.name))
+        return any(host.port in (None, port) for _, port in places)
+
+    return connection._replace(hosts=tuple(filter(is_guessed, connection.hosts)))
+
+
+def _without_parts(servers: list[Server]) -> list[Server]:
+    """Leave out `DB_HOST` beside `DB_URL`, which says the same more exactly."""
+    strings = [server for server in servers if not server.connections[0].is_inferred]
+    prefixes = {key_named(server.setting).prefixes.shared for server in strings}
+    return strings + [
+        one for one in servers if key_named(one.setting).prefixes.shared not in prefixes
+    ]
+
+
+def _is_complete(server: Server) -> bool:
+    """Return False if the user or the password is in doubt."""
+    remedies = {setting.unless for setting in server.connections[0].unsupported}
+    return remedies.isdisjoint((Remedy.USER, Remedy.PASSWORD))
+
+
+def _care(server: Server) -> tuple[bool, bool, Tls, bool]:
+    """Return a rank for the logins to one server. The strictest complete one has the highest."""
+    first = server.connections[0]
+    may_demand_more = bool(first.unsupported) or any(may_demand(*one[:2]) for one in first.unknown)
+    return _is_complete(server), may_demand_more, first.demands.tls, bool(first.database)
+
+
+def _conflicts(connections: list[Connection]) -> Iterator[Unsupported]:
+    """Yield a doubt if some connections to one server have different logins."""
+    names = " and ".join(shown(connection.sources.address[0]) for connection in connections)
+    if len({connection.user for connection in connections if connection.user}) > 1:
+        yield doubt(f"{names} have different users for this server", Remedy.SETTING)
+    elif len({connection.password for connection in connections if connection.password}) > 1:
+        yield doubt(f"{names} have different passwords for this server", Remedy.SETTING)

@@ -1,0 +1,77 @@
+"""Find the server for a target that is only `env(NAME)`.
+
+The user has chosen the variable, so the reasons for which `auto` skips a setting do not apply.
+"""
+
+from collections.abc import Mapping
+from contextlib import suppress
+
+from service_precheck.catalogue.lookup import substitute_for
+from service_precheck.connections import reader
+from service_precheck.connections.connection import Sources
+from service_precheck.connections.demands import Demands, Tls
+from service_precheck.connections.kinds import kind_of
+from service_precheck.connections.text import Text
+from service_precheck.core.errors import UsageError
+
+from .keys import Key, key_named, names_scheme
+from .logins import Server, server_in, with_tls
+from .partners import SERVICES
+from .servers import servers_in
+from .settings import Settings
+from .values import Address, Skip
+
+
+def server_named(
+    values: Mapping[str, str], name: str, environment: Mapping[str, str]
+) -> Server | None:
+    """Return the server that a variable names, or None. `environment` has libpq's variables."""
+    settings = Settings(values, named=name)
+    if settings.values.get(name) != values[name]:
+        # The application may not accept the quotes around the value.
+        return None
+    key = key_named(name)
+    if _is_further_database(settings, key):
+        key = key._replace(is_database=True)
+    with suppress(Skip, UsageError):
+        addresses = servers_in(settings, key)
+        if not addresses:
+            return _vault(settings, name)
+        if not any(map(_is_endpoint, addresses)):
+            return server_in(settings, key, addresses, environment)
+    return None
+
+
+def _is_further_database(settings: Settings, key: Key) -> bool:
+    """Return True for `DB_ANALYTICS_HOST` beside `DB_HOST`, or beside its own password."""
+    for end, word in enumerate(key.subject if key.says_host else (), 1):
+        if word in ("db", "database"):
+            partners = ("".join(key.subject[:end]) + "host", key.connection + "password")
+            return bool(settings.named(partners))
+    return False
+
+
+def _is_endpoint(address: Address) -> bool:
+    """Return True for an HTTP URL that a plain request checks better than we could."""
+    service = address.service
+    if not address.is_http or service is None or service.name in SERVICES:
+        return False
+    return address.has_path or not service.probe
+
+
+def _vault(settings: Settings, name: str) -> Server | None:
+    """Return the catalogue's check for `VAULT_ADDR`. Raises UsageError."""
+    key, substitute = key_named(name), substitute_for("vault")
+    assert substitute
+    if not names_scheme(name, "vault") or kind_of(settings.values[name]).scheme[:4] != "http":
+        return None
+    written = reader.read(Text(settings.values[name]), {})
+    # Other products have a vault, too.
+    is_vault = key.ending.startswith("addr") or written.hosts[0].port == substitute.port
+    if not is_vault or written.path.strip("/") or written.query:
+        return None
+    check = reader.read(Text(substitute.form.format("vault")), {})
+    connection = written._replace(path=check.path, query=check.query, sources=Sources((name,)))
+    if written.scheme == "https":
+        connection = with_tls(settings, key, connection._replace(demands=Demands(Tls.VERIFIED)))
+    return Server(name, [], [connection._replace(unsupported=written.unsupported)])
