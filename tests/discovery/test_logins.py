@@ -1,5 +1,6 @@
 """`auto#login` and `env(NAME)` turn the application's settings into the same logins."""
 
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -329,5 +330,7 @@ def test_explain(target: str) -> None:
 
 @pytest.mark.parametrize("form", FORMS)
 def test_public_charts(form: str) -> None:
-    """No labelled server gets another one's credentials or database."""
-    assert {result for _, result in results(form)} == {"right", "no login"}
+    """A change must not lose a labelled login, nor give a server the wrong one."""
+    counts = Counter(result for _, result in results(form))
+    assert counts.keys() <= {"right", "no login"}
+    assert counts["right"] >= 24

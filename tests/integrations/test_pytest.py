@@ -13,7 +13,7 @@ import pytest
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.lateness import as_if_punctual
-from tests.helpers.sockets import Server, hang
+from tests.helpers.sockets import Server, hang, say
 
 pytestmark = pytest.mark.slow
 
@@ -314,6 +314,18 @@ def test_auto(run: Run, enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
     done = run(MANY.format(marker='"auto"'))
     assert "7 passed" in done.stdout
     assert f"waiting up to 60 s for {server.address}" in done.stdout
+
+
+@pytest.mark.parametrize("target", ["auto#login", "env(REDIS_HOST)"])
+def test_logins(target: str, run: Run, enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The tests do not run while the server refuses the password in the environment."""
+    server = enter(Server(say(b"-WRONGPASS invalid username-password pair\r\n")))
+    monkeypatch.setenv("REDIS_HOST", server.address)
+    monkeypatch.setenv("REDIS_PASSWORD", "hunter2")
+    done = run(MANY.format(marker=f'"{target}", timeout=2'))
+    assert "1 passed, 6 errors" in done.stdout
+    assert "auth-refused" in done.stdout
+    assert any(b"hunter2" in connection.received for connection in server.connections)
 
 
 def test_auto_fails_after_the_timeout(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:

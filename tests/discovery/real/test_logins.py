@@ -1,11 +1,15 @@
 """Both forms log in to real servers with separate settings, and agree with the servers' clients."""
 
+import os
+from contextlib import closing
 from pathlib import Path
+from unittest.mock import patch
 
 import pika.exceptions
 import pytest
 import redis
 
+from service_precheck import Monitor
 from tests.helpers import clickhouse
 from tests.helpers.attempts import ask_with
 from tests.helpers.fixtures import Enter
@@ -120,6 +124,19 @@ def test_redis(enter: Enter) -> None:
     server.stop()
     assert cause(sentinels | {"REDIS_PASSWORD": PASSWORD}) is not None
     assert not ask_with("env(REDIS_HOST)", REDIS_HOST=server.place).ready
+
+
+@pytest.mark.parametrize("target", ["auto#login", "env(REDIS_HOST)"])
+def test_the_monitor(target: str, enter: Enter) -> None:
+    """It notices that the server no longer accepts the application's password."""
+    server = enter(Redis("--requirepass", PASSWORD))
+    variables = {"REDIS_HOST": server.place, "REDIS_PASSWORD": PASSWORD}
+    with patch.dict(os.environ, variables), closing(Monitor(target, every=0.1)) as monitor:
+        name = f"redis://:***@{server.place}/"
+        monitor.start()
+        until(lambda: monitor[name] is True)
+        server.tell("CONFIG", "SET", "requirepass", "rotated", password=PASSWORD)
+        until(lambda: monitor[name] is False)
 
 
 def test_mongodb() -> None:
