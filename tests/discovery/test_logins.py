@@ -71,6 +71,7 @@ LOGINS = {
         "redis://:pw@a:26379/#sentinel=main#sentinel-password=other",
     "RABBITMQ_HOST=mq | RABBITMQ_USER=app | RABBITMQ_PASS=pw | RABBITMQ_VHOST=shop":
         "amqp://app:pw@mq:5672/shop",
+    "AMQP_HOST=mq | AMQP_USER=app | AMQP_PASS=pw | AMQP_VHOST=%2F": "amqp://app:pw@mq:5672/",
     'ES_HOSTS=["https://a:1", "https://b:1"] | ES_USER=app | ES_PASSWORD=pw':
         "elasticsearch://app:pw@a:1/#tls elasticsearch://app:pw@b:1/#tls",
     "CLICKHOUSE_URL=http://olap:8123/shop | CLICKHOUSE_USER=app | CLICKHOUSE_PASSWORD=pw":
@@ -277,6 +278,13 @@ def test_several_kinds_of_servers_in_one_value() -> None:
     """None of them gets the password."""
     found = nodes("A_HOSTS=db:5432,kv:6379 | A_USER=app | A_PASSWORD=pw", "auto#login")
     assert [node.name for node in found] == ["postgresql://db:5432/", "redis://kv:6379/"]
+
+
+def test_a_url_inside_a_longer_value() -> None:
+    """The rest of the value may have further demands, and further secrets."""
+    (node,) = nodes('CONFIG={"key":"hunter2","url":"redis://:pw@kv"}', "auto#login")
+    (target,) = leaves(node)
+    assert (target.name, target.notes) == ("redis://kv:6379/", ())
 
 
 def test_one_password_of_libpq_for_two_servers() -> None:

@@ -88,7 +88,8 @@ def _for_string(text: str, addresses: list[Address], environment: Mapping[str, s
     connection = reader.read(Text(text), environment)
     hosts = {(one_spelling(host.name), host.port) for host in connection.hosts}
     own = [one for one in addresses if hosts & {(one.host, one.port), (one.host, None)}]
-    if not own or not connection.scheme:
+    # In JSON or a list of options, all text before the first URL passes for its scheme.
+    if not own or not re.fullmatch(r"[\w+-]+", connection.scheme):
         raise Skip("the value contains more than this string")
     if re.search(_ENDPOINT, f"{connection.path}?{connection.query}"):
         raise Skip("it is a request, and not the address of a server")

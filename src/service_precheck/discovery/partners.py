@@ -27,6 +27,8 @@ _PASSWORDS = ("password", "pass", "passwd", "pwd", "pw", "userpassword")
 _PASSWORD_FILES = tuple(f"{ending}file" for ending in _PASSWORDS)
 _DATABASES = ("database", "databasename", "dbname", "db", "name")
 _AUTH_SOURCES = ("authsource", "authdb", "authenticationdatabase")
+# Some applications insert the value into a URL.
+_DEFAULT_VHOSTS = ("/", "%2F", "%2f")
 _MASTERS = ("master", "mastername", "masterset")
 # This file of libpq lists the passwords of several servers.
 _OTHER_FORMAT = "PGPASSFILE"
@@ -166,8 +168,8 @@ class Partners:
             is_name = "://" not in value and "@" not in value and "=" not in value
             if is_name and (value.isdecimal() or not connection.scheme.startswith("redis")):
                 sources = connection.sources._replace(database=name)
-                # `/` is RabbitMQ's default vhost.
-                return connection._replace(database="" if value == "/" else value, sources=sources)
+                database = "" if value in _DEFAULT_VHOSTS else value
+                return connection._replace(database=database, sources=sources)
         return connection
 
     def _rivals(self, prefix: tuple[str, ...] = ()) -> str:
