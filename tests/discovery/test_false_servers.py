@@ -8,7 +8,7 @@ import pytest
 from tests.helpers.attempts import ask_with
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.sockets import Server, answer, say
+from tests.helpers.sockets import Server, answer, hang, say
 from tests.helpers.tls import TLS, Authority
 
 PASSWORD = "hunter2"
@@ -53,6 +53,14 @@ def test_another_applications_red_index(web: ScriptedHTTP) -> None:
     assert "#index=NAME" in hint
     ask_with("env(ES_URL)#index=mine", ES_URL=web.url)
     assert "/mine" in web.requests[-1].target
+
+
+@pytest.mark.slow
+def test_a_frozen_database(enter: Enter) -> None:
+    """Silence does not show that the server is neither PostgreSQL nor MySQL."""
+    server = enter(Server(hang))
+    assert ask_with("env(DB_HOST)", **settings("DB", server)).cause == "no-reply"
+    assert not has_password(server)
 
 
 def test_the_right_protocol(enter: Enter) -> None:

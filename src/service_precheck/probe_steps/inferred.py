@@ -19,6 +19,7 @@ from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.connect import connect
 from service_precheck.targets.handshakes import aborted_handshake_hint
 from service_precheck.targets.options.readiness import MAX_LAG, ROLE
 from service_precheck.targets.options.security import (
@@ -103,8 +104,7 @@ def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> V
         reason = f"the server does not answer in plain {target.scheme.name}"
         way = f"write SCHEME://{target.where()}{LOGIN}, with its protocol and its TLS options"
         is_silent = verdict.cause is Cause.NO_REPLY and not any(attempt.greetings)
-        if inference.is_assumed and is_silent:
-            # Another database waits for more. For plain `auto`, an open connection is enough.
+        if inference.is_assumed and is_silent and _reacts(target, attempt):
             return _unchecked(ready(verdict.seen), attempt, reason, way)
         if verdict.cause in _FOREIGN:
             answer = lenient.probe(anonymous, attempt)
@@ -130,6 +130,21 @@ def _ask(anonymous: Target, attempt: Attempt) -> Verdict:
             return verdict
         attempt.greetings.clear()
     return Verdict(Cause.PROTOCOL, f"{anonymous.where()} answers in the protocol of MySQL")
+
+
+def _reacts(target: Target, attempt: Attempt) -> bool:
+    """Return True if a server that has ignored PostgreSQL's short request is not frozen.
+
+    MongoDB waits for a whole header, and Redis for the end of a line.
+    """
+    assert target.port
+    with connect(target.host, target.port, attempt) as connection:
+        try:
+            connection.write(b"PING\r\n" * 3)
+            connection.read_some()
+        except NotReady as error:
+            return error.verdict.cause is not Cause.NO_REPLY
+    return not aborted_handshake_hint(target, attempt.greetings)
 
 
 def _log_in(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:

@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 # Kubernetes allows these names for environment variables.
 VARIABLE_NAME = "[A-Za-z_.-][A-Za-z0-9_.-]*"
 MAX_TARGET_LENGTH = 65_536
-# A lenient target gets this time for a second connection, if the first one brings no reply.
+# If a target's protocol may be wrong, it gets this time for a second connection after no reply.
 SECOND_TRY_SECONDS = 2.0
 # The names and values of options, in the order in which they were written.
 Given = tuple[tuple[str, object], ...]
@@ -487,7 +487,8 @@ class Target(Immutable):
     @property
     def attempt_seconds(self) -> float:
         """The timeout of one attempt."""
-        second_try = SECOND_TRY_SECONDS if self.inference and self.inference.is_lenient else 0.0
+        inference = self.inference or Inference()
+        second_try = SECOND_TRY_SECONDS if inference.is_lenient or inference.is_assumed else 0.0
         return self[ATTEMPT_TIMEOUT] or self.scheme.attempt_timeout + second_try
 
     @property
