@@ -30,7 +30,7 @@ def logins_for(settings: Settings, guess: Guess) -> list[tuple[Guess, Server]]:
     if not servers:
         return []
     doubts = tuple(_conflicts([server.connections[0] for server in servers]))
-    best, *others = sorted(_without_parts(servers), key=_care, reverse=True)
+    best, *others = sorted(_preferring_strings(servers), key=_strictness, reverse=True)
     if _borrows_password(best.connections[0]) and _has_others(settings, guess):
         doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
     if doubts:
@@ -62,7 +62,8 @@ def _logins(settings: Settings, guess: Guess) -> list[Server]:
 
 def _borrows_password(connection: Connection) -> bool:
     """Return True for a URL that gets PGPASSWORD, which libpq would send to any server."""
-    return connection.sources.password == connection.password_variable != ""
+    variable = connection.password_variable
+    return bool(variable) and connection.sources.password == variable
 
 
 def _has_others(settings: Settings, guess: Guess) -> bool:
@@ -86,13 +87,12 @@ def _at(guess: Guess, connection: Connection) -> Connection:
     return connection._replace(hosts=tuple(filter(is_guessed, connection.hosts)))
 
 
-def _without_parts(servers: list[Server]) -> list[Server]:
+def _preferring_strings(servers: list[Server]) -> list[Server]:
     """Leave out `DB_HOST` beside `DB_URL`, which says the same more exactly."""
     strings = [server for server in servers if not server.connections[0].is_inferred]
     prefixes = {key_named(server.setting).prefixes.shared for server in strings}
-    return strings + [
-        one for one in servers if key_named(one.setting).prefixes.shared not in prefixes
-    ]
+    others = [one for one in servers if key_named(one.setting).prefixes.shared not in prefixes]
+    return strings + others
 
 
 def _is_complete(server: Server) -> bool:
@@ -101,10 +101,11 @@ def _is_complete(server: Server) -> bool:
     return remedies.isdisjoint((Remedy.USER, Remedy.PASSWORD))
 
 
-def _care(server: Server) -> tuple[bool, bool, Tls, bool]:
+def _strictness(server: Server) -> tuple[bool, bool, Tls, bool]:
     """Return a rank for the logins to one server. The strictest complete one has the highest."""
     first = server.connections[0]
-    may_demand_more = bool(first.unsupported) or any(may_demand(*one[:2]) for one in first.unknown)
+    has_unknown_demand = any(may_demand(one.name, one.value) for one in first.unknown)
+    may_demand_more = bool(first.unsupported) or has_unknown_demand
     return _is_complete(server), may_demand_more, first.demands.tls, bool(first.database)
 
 

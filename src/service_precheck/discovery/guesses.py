@@ -133,8 +133,7 @@ def connection_to(address: Address) -> Connection:
     if service and service.serves_http and not service.probe and not may_be_shared:
         # A proxy in front of it would keep a connection open, even without a server.
         service = service_named("http")
-    is_native_port = service and service.native and address.port in service.native.ports
-    if service is None or not service.probe or is_native_port:
+    if service is None or not service.probe or address.is_native_port:
         return Connection("tls", hosts, demands=tls) if address.uses_tls else Connection("", hosts)
     if address.is_srv and not is_address(address.host):
         return Connection(service.name, (Host(address.host),), demands=tls, is_srv=True)

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from service_precheck.catalogue.lookup import service_named
+from service_precheck.catalogue.lookup import default_port, service_named
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.connections import reader
 from service_precheck.connections.connection import Connection, Remedy, Sources, Unsupported
@@ -101,10 +101,8 @@ def _for_string(text: str, addresses: list[Address], environment: Mapping[str, s
 
 def _has_login_at(address: Address) -> bool:
     """Return False for ClickHouse's native port, and for a scheme that only other tools have."""
-    service = address.service
-    assert service
-    is_native = service.native and address.port in service.native.ports
-    return not is_native and not service.substitutes
+    assert address.service
+    return not address.is_native_port and not address.service.substitutes
 
 
 def _inferred(addresses: list[Address], text: str, environment: Mapping[str, str]) -> Connection:
@@ -127,12 +125,21 @@ def _inferred(addresses: list[Address], text: str, environment: Mapping[str, str
             written = reader.read(Text(text), {})
             found = found._replace(user=written.user, password=written.password)
     found = found._replace(hosts=hosts, is_inferred=True)
-    tls_port = service and (443 if service.serves_http else service.tls and service.tls.port)
-    if first.uses_tls or (first.port == tls_port and not first.is_http):
+    if first.uses_tls or _has_tls_port(first):
         return _demanding(found, Demands(Tls.VERIFIED))
     if first.is_http and not found.demands.tls:
         return found._replace(demands=Demands(Tls.OFF))
     return found
+
+
+def _has_tls_port(address: Address) -> bool:
+    """Return True if only the port shows TLS, as 5671 does for RabbitMQ."""
+    service = address.service
+    if service is None or address.is_http:
+        return False
+    if service.serves_http:
+        return address.port == default_port("https")
+    return service.tls is not None and address.port == service.tls.port
 
 
 def _complete(settings: Settings, key: Key, connection: Connection) -> Connection:

@@ -63,11 +63,13 @@ def _vault(settings: Settings, name: str) -> Server | None:
     """Return the catalogue's check for `VAULT_ADDR`. Raises UsageError."""
     key, substitute = key_named(name), substitute_for("vault")
     assert substitute
-    if not names_scheme(name, "vault") or kind_of(settings.values[name]).scheme[:4] != "http":
+    is_http = kind_of(settings.values[name]).scheme in ("http", "https")
+    if not (is_http and names_scheme(name, "vault")):
         return None
     written = reader.read(Text(settings.values[name]), {})
     # Other products have a vault, too.
-    is_vault = key.ending.startswith("addr") or written.hosts[0].port == substitute.port
+    has_usual_port = any(host.port == substitute.port for host in written.hosts)
+    is_vault = key.ending.startswith("addr") or has_usual_port
     if not is_vault or written.path.strip("/") or written.query:
         return None
     check = reader.read(Text(substitute.form.format("vault")), {})

@@ -31,7 +31,7 @@ _AUTH_SOURCES = ("authsource", "authdb", "authenticationdatabase")
 _DEFAULT_VHOSTS = ("/", "%2F", "%2f")
 _MASTERS = ("master", "mastername", "masterset")
 # This file of libpq lists the passwords of several servers.
-_OTHER_FORMAT = "PGPASSFILE"
+_PGPASSFILE = "PGPASSFILE"
 
 
 class Service(NamedTuple):
@@ -205,7 +205,7 @@ class Partners:
 
     def _names(self, prefix: tuple[str, ...], endings: tuple[str, ...]) -> list[str]:
         letters = (name for ending in endings for name in partner_names(prefix, ending))
-        others = (self._address.name, _OTHER_FORMAT)
+        others = (self._address.name, _PGPASSFILE)
         return [name for name in self._settings.named(letters) if name not in others]
 
     def _first(self, names: list[str]) -> str:

@@ -69,6 +69,11 @@ class Address(NamedTuple):
     partners: tuple[str, ...] = ()
     option: int = 0
 
+    @property
+    def is_native_port(self) -> bool:
+        """True at a port of the service's own protocol, which its probe does not speak."""
+        return bool(self.service and self.service.native and self.port in self.service.native.ports)
+
 
 def addresses_in(value: str) -> list[Address]:
     """Return the addresses in a value, which may be for any kind of server. Raises Skip."""

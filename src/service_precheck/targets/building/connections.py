@@ -96,7 +96,7 @@ def doubt_about(connection: Connection, written: Target) -> Unsupported | None:
         return unresolved if unresolved.is_doubt else None
     connection = connection._replace(demands=demands.overridden(connection.demands, written))
     error = next(demands.errors(connection, written.scheme), None)
-    return error and Unsupported(error, is_doubt=True)
+    return None if error is None else Unsupported(error, is_doubt=True)
 
 
 def _unresolved(connection: Connection, written: Target) -> Unsupported | None:
