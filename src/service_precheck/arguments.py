@@ -68,7 +68,7 @@ GATE_OPTIONS = (
     Option(
         "termination-log",
         PATH,
-        "write the targets that are not ready to this file, and keep it up to date",
+        "keep the targets that are not ready in this file, and at last the result",
         TERMINATION_LOG,
     ),
 )

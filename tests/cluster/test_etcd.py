@@ -48,13 +48,13 @@ def test_apps_start_after_their_dependencies(story: Namespace) -> None:
 def test_logs(story: Namespace) -> None:
     """The gates' logs contain the expected lines.
 
-    A gate that has opened leaves no termination message.
+    A gate that has opened leaves its result in the pod's status.
     """
     agent, config = story.pod("agent"), story.pod("config")
     assert set(expected_log("etcd-names")) <= set(story.gate_log(agent)), story.gate_log(agent)
     assert set(expected_log("etcd-quorum")) <= set(story.gate_log(config)), story.gate_log(config)
     for pod in (agent, config):
-        assert "message" not in gate_result(pod)
+        assert gate_result(pod)["message"].startswith("open ")
 
 
 def test_app_can_write(story: Namespace) -> None:

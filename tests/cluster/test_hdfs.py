@@ -63,7 +63,7 @@ def test_job_writes_and_reads_a_file(story: Namespace) -> None:
 def test_logs(story: Namespace) -> None:
     """The gates' logs contain the expected lines.
 
-    A gate that has opened leaves no termination message.
+    A gate that has opened leaves its result in the pod's status.
     """
     for name, pod in (
         ("namenode", pods(story, "namenode")[0]),
@@ -72,7 +72,7 @@ def test_logs(story: Namespace) -> None:
     ):
         log = story.gate_log(pod)
         assert set(expected_log(f"hdfs-{name}")) <= set(log), log
-        assert "message" not in first_gate(pod)
+        assert first_gate(pod)["message"].startswith("open ")
 
 
 def test_failover(story: Namespace) -> None:

@@ -48,7 +48,7 @@ def test_apps_start_after_their_dependencies(story: Namespace) -> None:
 def test_logs(story: Namespace) -> None:
     """The gates' logs contain the expected lines.
 
-    A gate that has opened leaves no termination message.
+    A gate that has opened leaves its result in the pod's status.
     """
     shop, orders = story.pod("shop"), story.pod("orders")
     log = story.gate_log(shop)
@@ -57,7 +57,7 @@ def test_logs(story: Namespace) -> None:
     assert set(expected_log("mysql-roles")) <= set(log), log
     for pod in (shop, orders):
         assert gate_result(pod)["exitCode"] == 0
-        assert "message" not in gate_result(pod)
+        assert gate_result(pod)["message"].startswith("open ")
 
 
 @pytest.mark.smoke

@@ -69,7 +69,7 @@ def test_servers_log_to_standard_error(story: Namespace) -> None:
 def test_logs(story: Namespace) -> None:
     """The gates' logs contain the expected lines.
 
-    A gate that has opened leaves no termination message.
+    A gate that has opened leaves its result in the pod's status.
     """
     daemon, locks = story.pod("daemon"), story.pod("locks")
     assert set(expected_log("zookeeper-names")) <= set(story.gate_log(daemon)), story.gate_log(
@@ -80,7 +80,7 @@ def test_logs(story: Namespace) -> None:
     assert len(ready) == 1, log
     assert ready[0].endswith("are 2 voters of one ensemble and share a session")
     for pod in (daemon, locks):
-        assert "message" not in gate_result(pod)
+        assert gate_result(pod)["message"].startswith("open ")
 
 
 def test_pods_that_wait_for_their_own_names(namespace: Namespace) -> None:

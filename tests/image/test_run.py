@@ -105,7 +105,7 @@ def test_waits_for_names_like_those_of_a_statefulset(
             cluster.add(full_name, "A", f"10.1.0.{number + 1}")
         done = gate.wait()
     assert done.status == 0, done
-    assert (tmp_path / "termination-log").read_text() == ""
+    assert (tmp_path / "termination-log").read_text().startswith("open after ")
 
 
 @pytest.mark.parametrize("cpu", [0.1, 0.05], ids=["10%", "5%"])

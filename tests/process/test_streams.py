@@ -158,11 +158,12 @@ def test_the_termination_log_names_the_cause(log: Path) -> None:
     assert as_if_punctual(log.read_text(), 0.2).startswith("gave up after 0.2 s")
 
 
-def test_the_termination_log_is_empty_after_success(log: Path) -> None:
-    """When the gate opens, it empties the termination log."""
+def test_the_termination_log_keeps_the_result(log: Path) -> None:
+    """The result replaces the text of an earlier run."""
     log.write_text("from an earlier run")
     assert run("localhost", f"--termination-log={log}").status == 0
-    assert log.read_text() == ""
+    assert log.read_text().startswith("open ")
+    assert log.read_text().endswith(": localhost is ready")
 
 
 def test_the_termination_log_contains_errors(log: Path) -> None:

@@ -127,7 +127,7 @@ def test_descriptor_that_was_closed_gets_no_text() -> None:
         "import sys; sys.path.insert(0, sys.argv[1]); import os\n"
         "from service_precheck.report import formats, output\n"
         "os.close(2)\n"
-        "formats.choose('plain', False, False, '')\n"
+        "formats.choose('plain', False, False, '', keeps_result=False)\n"
         "reading, writing = os.pipe()\n"
         "assert 2 in (reading, writing) or os.dup2(writing, 2)\n"
         "other, writing = os.pipe(); os.dup2(writing, 2)\n"

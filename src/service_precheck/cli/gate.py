@@ -11,6 +11,7 @@ from service_precheck.arguments import (
     GATE,
     GATE_OPTIONS,
     HELP_COLUMNS,
+    TERMINATION_LOG,
     VARIABLE_PREFIX,
     Arguments,
     before_command,
@@ -147,7 +148,10 @@ def _wait_and_open(request: Request, arguments: list[str]) -> ExitStatus:
     if path:
         ready_file.prepare(path)
     outcome = wait(
-        request.root, request.options, lambda target: _missing_dashes(target, arguments, request)
+        request.root,
+        request.options,
+        lambda target: _missing_dashes(target, arguments, request),
+        keeps_result=_owns_termination_log(request),
     )
     if outcome.ready and path:
         return ready_file.stay(path, outcome.states)
@@ -156,16 +160,39 @@ def _wait_and_open(request: Request, arguments: list[str]) -> ExitStatus:
     return outcome.status
 
 
+def _owns_termination_log(request: Request) -> bool:
+    """Return False if the container may go on after the gate has opened.
+
+    The kubelet would then report the gate's result for a later crash, instead of the log's end.
+    """
+    options = request.options
+    if request.command or options["ready-file"]:
+        return False
+    is_whole_container = bool(options["annotations"]) or os.getpid() == 1
+    return is_whole_container or options["termination-log"] != TERMINATION_LOG
+
+
 def wait(
-    root: Group, options: Mapping[str, Any], advise: Callable[[Target], str] | None = None
+    root: Group,
+    options: Mapping[str, Any],
+    advise: Callable[[Target], str] | None = None,
+    *,
+    keeps_result: bool = False,
 ) -> Outcome:
-    """Wait for the targets and show the progress. `options` has the values of GATE_OPTIONS."""
+    """Wait for the targets and show the progress. `options` has the values of GATE_OPTIONS.
+
+    With `keeps_result`, a gate that opens leaves its result in the termination log.
+    """
     folder = options["annotations"]
     return Gate(
         root,
         Settings(options["timeout"], options["interval"], options["keep-waiting"]),
         formats.choose(
-            options["output"], options["verbose"], options["quiet"], options["termination-log"]
+            options["output"],
+            options["verbose"],
+            options["quiet"],
+            options["termination-log"],
+            keeps_result=keeps_result,
         ),
         on_defect=output.write_traceback,
         advise=advise,

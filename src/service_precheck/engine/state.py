@@ -54,7 +54,8 @@ class State(Immutable):
     `skipped` is True if it is not ready, but `#on-timeout=start` has ended the wait for it.
     `host` is the target's `HOST[:PORT]`, with commas between several. `ip` is the address to which
     the last attempt has resolved the first host in order to connect. Both may be empty.
-    `kind` is the kind of a group, or None for a target.
+    `kind` is the kind of a group, or None for a target. `found_in` names the settings in which
+    `auto` has found a target.
     """
 
     def __init__(
@@ -74,6 +75,7 @@ class State(Immutable):
         host: str = "",
         ip: str = "",
         kind: GroupKind | None = None,
+        found_in: tuple[str, ...] = (),
     ) -> None:
         self.name: Final = name
         self.target: Final = target
@@ -89,6 +91,7 @@ class State(Immutable):
         self.host: Final = host
         self.ip: Final = ip
         self.kind: Final = kind
+        self.found_in: Final = found_in
 
     @property
     def cause(self) -> Cause | None:

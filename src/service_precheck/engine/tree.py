@@ -389,6 +389,7 @@ class Tree:
             retry_in=self._retry_in(node),
             host=node.plan.host,
             ip=node.pacing.last_attempt.ip,
+            found_in=node.plan.target.found_in,
         )
 
     def _group_state(self, branch: Branch) -> State:

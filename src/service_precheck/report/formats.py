@@ -63,8 +63,10 @@ class CombinedReport:
             report.end(outcome)
 
 
-def choose(format_name: str, verbose: bool, quiet: bool, termination_log: str) -> Report:
-    """Return the report that these options of the gate select."""
+def choose(
+    format_name: str, verbose: bool, quiet: bool, termination_log: str, *, keeps_result: bool
+) -> Report:
+    """Return the report that these options of the gate select. See also `TerminationLog`."""
     output.find_closed_descriptors()
     reports: list[Report] = []
     if format_name in ("auto", "live") and not HAS_JOB_CONTROL:
@@ -81,7 +83,7 @@ def choose(format_name: str, verbose: bool, quiet: bool, termination_log: str) -
         reports.append(Plain(output.STDERR, verbose, quiet))
     if termination_log != TERMINATION_LOG or file_version(termination_log):
         # By default, this file exists only in Kubernetes.
-        reports.append(TerminationLog(termination_log))
+        reports.append(TerminationLog(termination_log, keeps_result=keeps_result))
     return CombinedReport(reports) if len(reports) > 1 else reports[0]
 
 

@@ -90,7 +90,8 @@ class Plain:
             self._lines(f"hint for {name(state)}: {suffix.defused(text)}")
 
     def attempted(self, state: State) -> None:
-        text = suffix.with_fields(f"{line(state)} (attempt {state.attempts})", name(state), state)
+        text = f"{line(state)} (attempt {state.attempts})"
+        text = suffix.with_fields(text, name(state), suffix.location(state))
         self._explain([f"{word(state)}: {text}"], [state])
 
     def noted(self, name: str, text: str) -> None:

@@ -18,6 +18,8 @@ WORD = r"[a-z][a-z\d-]*"
 # With `-v`, the number of the attempt follows the cause in parentheses.
 CAUSE = rf" \[({WORD})\](?: \([\w ]+\))?$"
 FIELDS = rf" \{{({WORD}=[^{{}}]*)\}}$"
+# In the result of a gate, the field with the settings in which `auto` has found a target.
+FOUND_IN = "found-in"
 
 
 def looks_like_target(name: str) -> bool:
@@ -37,9 +39,8 @@ def location(state: State) -> dict[str, str]:
     return fields
 
 
-def with_fields(text: str, name: str, state: State) -> str:
-    """Return a line about a dependency with its fields. `text` starts with `name`."""
-    fields = location(state)
+def with_fields(text: str, name: str, fields: dict[str, str]) -> str:
+    """Return a line about a dependency with these fields. `text` starts with `name`."""
     if _needs_name(text, name):
         fields = {"name": name, **fields}
     if not fields:

@@ -1,8 +1,16 @@
-"""The termination log, which shows in `kubectl describe pod` what blocks the gate.
+"""The termination log, which becomes a part of the pod's status.
 
 The kubelet reads `/dev/termination-log` when the container ends, even if a timeout, the OOM
 killer or an eviction ended it. So the file always contains what blocks the gate now, in at most 1
-KiB. It is updated at most every 10 seconds, and is empty once the gate has opened on its own.
+KiB. It is updated at most every 10 seconds.
+
+A gate that opens leaves its result there, which `why` and `lint` read without the gate's log:
+
+    open after 1 min: started without redis://cache:6379
+    redis://cache:6379: skipped [name-not-found] {found-in=REDIS_URL}
+    waited 12 s for postgresql://db:5432 (starting)
+
+These lines do not quote the servers, so that many of them fit.
 """
 
 from __future__ import annotations
@@ -12,12 +20,15 @@ import os
 from contextlib import suppress
 
 from service_precheck.arguments import TERMINATION_LOG
+from service_precheck.core.causes import Cause
+from service_precheck.core.text import seconds
 from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import Outcome, State
 from service_precheck.system import clock, threads
 from service_precheck.system.files import NONBLOCKING
 
-from .words import reasons, sentence
+from . import suffix
+from .words import leaves, name, reasons, sentence
 
 MAX_LOG_BYTES = 1024
 UPDATE_SECONDS = 10.0
@@ -26,14 +37,21 @@ WRITE_TIMEOUT_SECONDS = 1.0
 
 
 class TerminationLog:
-    """Keeps the file at `path` up to date. Write errors are ignored."""
+    """Keeps the file at `path` up to date. Write errors are ignored.
+
+    Unless it `keeps_result`, the file is empty once the gate has opened.
+    """
 
     # `begin` sets this.
     _gate: Progress
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, *, keeps_result: bool = True) -> None:
         self._path = path
+        self._keeps_result = keeps_result
         self._text = ""
+        # By the name of a target, its last cause, and the line about a wait that has ended.
+        self._causes: dict[str, Cause] = {}
+        self._waits: dict[str, str] = {}
         # True once the file system has not responded in time. Then nothing is written again.
         self._is_hung = False
         self.verbose = False
@@ -43,10 +61,19 @@ class TerminationLog:
         self._gate = gate
 
     def changed(self, state: State) -> None:
+        if not state.members and not state.optional:
+            self._remember(state)
         # Start to write when the gate's loop runs next, so that verdicts that arrive together need
         # only one write.
         if self.wake == math.inf:
             self.wake = clock.monotonic()
+
+    def _remember(self, state: State) -> None:
+        self._waits.pop(state.name, None)
+        if state.cause:
+            self._causes[state.name] = state.cause
+        elif state.ready and (cause := self._causes.get(state.name)):
+            self._waits[state.name] = f"waited {seconds(state.waited)} for {name(state)} ({cause})"
 
     def lasted(self, state: State) -> None:
         """Do nothing, because the file always has the hints."""
@@ -66,8 +93,12 @@ class TerminationLog:
 
     def end(self, outcome: Outcome) -> None:
         lines = []
-        if outcome.opened_by_hand or not outcome.ready:
+        if not outcome.ready:
             lines = [sentence(outcome), *reasons(outcome.states, "", for_log=True)]
+        elif self._keeps_result:
+            skipped = map(_skipped_line, leaves(outcome.started_without))
+            longest_first = reversed(self._waits.values())
+            lines = [sentence(outcome), *skipped, *longest_first]
         self.write("\n".join(lines))
 
     def write(self, text: str) -> None:
@@ -89,3 +120,10 @@ class TerminationLog:
             descriptor = os.open(self._path, os.O_WRONLY | os.O_TRUNC | NONBLOCKING)
             with open(descriptor, "wb", buffering=0) as file:
                 file.write(data)
+
+
+def _skipped_line(state: State) -> str:
+    """Return the line about a target without which the gate has opened."""
+    text = f"{name(state)}: skipped [{state.cause or Cause.NOT_READY}]"
+    fields = {suffix.FOUND_IN: ",".join(state.found_in)} if state.found_in else {}
+    return suffix.with_fields(text, name(state), fields)

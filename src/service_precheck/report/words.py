@@ -100,7 +100,7 @@ def line(state: State, *, brief: bool = False) -> str:
 
 def log_line(state: State, *, brief: bool = False) -> str:
     """Return `line` with the fields that `precheck why` reads."""
-    return suffix.with_fields(line(state, brief=brief), name(state), state)
+    return suffix.with_fields(line(state, brief=brief), name(state), suffix.location(state))
 
 
 def reasons(states: tuple[State, ...], indent: str = "  ", *, for_log: bool = False) -> list[str]:

@@ -14,7 +14,7 @@ Each folder imports only those below it.
 | `traffic` | why a connection through a Service, an Ingress or a route fails |
 | `producers` | why Flux, Helm, Argo CD or an operator has not brought its objects up |
 | `pods` | why a pod cannot start, crashes, or is not ready |
-| `logs` | what the log of a gate or of another program says |
+| `logs` | which lines of a program's log are worth quoting |
 | `reading` | what kubectl has returned so far, and the states of these objects |
 | `answer` | the result, and how to show it as text, JSON or a diagram |
 """

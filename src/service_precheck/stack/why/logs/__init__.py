@@ -1,1 +1,1 @@
-"""Read the logs of gates and of other programs."""
+"""Read the logs of applications."""

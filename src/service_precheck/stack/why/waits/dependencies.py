@@ -11,6 +11,7 @@ from itertools import chain
 from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.net.addresses import is_address
+from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Blockers, Diagnosis, Step, Subject
@@ -19,7 +20,6 @@ from service_precheck.stack.why.clients.attempts import explain_attempt
 from service_precheck.stack.why.clients.causes import IN_OWN_CONTAINER, WRONG_ANSWERS
 from service_precheck.stack.why.clients.passwords import with_password_source
 from service_precheck.stack.why.clients.waiter import FailedAttempt, LiveWaiter
-from service_precheck.stack.why.logs.gate_log import GateLine
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.stack.why.reading.destinations import service_in

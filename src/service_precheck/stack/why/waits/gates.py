@@ -12,6 +12,8 @@ from itertools import chain
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
+from service_precheck.stack.model.containers import gate_log
+from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.model.containers.gates import GateCall, gate
 from service_precheck.stack.model.containers.guesses import (
     at_offered_port,
@@ -23,8 +25,6 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject, is_job
 from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.waiter import LiveWaiter
-from service_precheck.stack.why.logs import gate_log
-from service_precheck.stack.why.logs.gate_log import GateLine
 from service_precheck.stack.why.pods.started import StartedContainer
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer

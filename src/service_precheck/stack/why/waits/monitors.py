@@ -4,6 +4,8 @@ from dataclasses import dataclass, replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.stack.model.api.sources import SourceKind
+from service_precheck.stack.model.containers import gate_log
+from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.model.containers.gates import read_arguments
 from service_precheck.stack.model.containers.guesses import is_inferred
 from service_precheck.stack.model.names.hosts import LOCAL
@@ -11,8 +13,6 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step
 from service_precheck.stack.why.clients.waiter import LiveWaiter
-from service_precheck.stack.why.logs import gate_log
-from service_precheck.stack.why.logs.gate_log import GateLine
 from service_precheck.stack.why.pods import settings
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from service_precheck.stack.why.pods.started import StartedContainer

@@ -8,12 +8,12 @@ from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.stack.model.api.containers import Probe
+from service_precheck.stack.model.containers import gate_log
 from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.why.answer.steps import Step
 from service_precheck.stack.why.clients.waiter import EXIT_SECONDS
-from service_precheck.stack.why.logs import gate_log
 from service_precheck.stack.why.logs.quotes import connection_errors, last_message, readable
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import (

@@ -10,10 +10,10 @@ import pytest
 
 from service_precheck.core.causes import Cause
 from service_precheck.report.plain import Plain
+from service_precheck.stack.model.containers import gate_log
+from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.clients.causes import meaning
-from service_precheck.stack.why.logs import gate_log
-from service_precheck.stack.why.logs.gate_log import GateLine
 from tests.helpers.ports import free_port
 from tests.helpers.process import run
 from tests.helpers.sockets import Server, hang

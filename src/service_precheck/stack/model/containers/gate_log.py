@@ -40,6 +40,7 @@ class GateLine:
     host: `HOST[:PORT]`, with commas between several; "" if there is none; None without the field.
     ip: the address to which the gate has resolved the first host, or "" if it is unknown.
     is_skipped: True if the dependency is not ready, but `#on-timeout=start` has ended the wait.
+    found_in: in the result of a gate, the settings in which `auto` has found the target.
     """
 
     name: str
@@ -48,6 +49,7 @@ class GateLine:
     host: str | None = None
     ip: str = ""
     is_skipped: bool = False
+    found_in: tuple[str, ...] = ()
 
     @property
     def has_unknown_cause(self) -> bool:
@@ -159,7 +161,9 @@ def _blocking(words: str) -> Iterator[GateLine]:
         return
     name = _name(words, fields)
     quote = words[: cause.start()].removeprefix(f"{name}: ")
-    yield GateLine(name, cause[1], quote, fields.get("host"), fields.get("ip", ""))
+    found_in = tuple(filter(None, fields.get(suffix.FOUND_IN, "").split(",")))
+    host, ip = fields.get("host"), fields.get("ip", "")
+    yield GateLine(name, cause[1], quote, host, ip, found_in=found_in)
 
 
 def _not_blocking(words: str) -> GateLine:
