@@ -1,17 +1,20 @@
 """Write the generated files in `deploy`: `python -m tools.deploy`.
 
-The policy comes from `precheck policy`. The Component needs the same patches for two places of a
-pod template, and all of them again for Flux's post-renderer. kustomize has no loops for that.
+Helm renders `policy.yaml` from the chart. The Component needs the same patches for two places of
+a pod template, and all of them again for Flux's post-renderer. kustomize has no loops for that.
 """
 
 from __future__ import annotations
 
+import re
+import shutil
+import subprocess
 from pathlib import Path
 from textwrap import indent
 
-from service_precheck.cli.policy import render
 from service_precheck.core.project import DEFAULT_IMAGE
 from service_precheck.stack.model.api.injection import ARGUMENT, COMPONENT_GATE, INJECT, VOLUME
+from tools.servers.paths import cache
 
 DEPLOY = Path(__file__).parents[1] / "deploy"
 NOTICE = "# `make docs` generates this file in the repository of service-precheck.\n"
@@ -62,19 +65,19 @@ POST_RENDERER = """\
 """
 
 
+def policy_file(helm: str, chart: Path = DEPLOY / "chart") -> str:
+    """Return the text of `policy.yaml`: the chart with its default values, and without hooks."""
+    rendered = subprocess.check_output([helm, "template", chart, "--no-hooks"], text=True)
+    documents = re.split(r"(?m)^---\n# Source: .*\n", rendered)[1:]
+    return NOTICE + "---\n".join(f"{document.strip()}\n" for document in documents)
+
+
 def generated() -> dict[Path, str]:
-    """Return the text of each generated file."""
+    """Return the text of each file that needs no other program."""
     patches = f"images:\n  - name: {COMPONENT_GATE}\n    newName: {DEFAULT_IMAGE}\npatches:\n"
     for kinds, pod in POD_SPECS.items():
         patches += indent(_patches(kinds, pod), "  ")
     texts = {
-        "policy.yaml": render(api_version="v1", selector="{}", image=DEFAULT_IMAGE, pull_secret=""),
-        "chart/templates/policy.yaml": render(
-            api_version='{{ ternary "v1beta1" "v1" .Values.beta }}',
-            selector='{{ include "service-precheck.namespaceSelector" . }}',
-            image="{{ .Values.image }}",
-            pull_secret="{{ .Values.pullSecret }}",
-        ),
         "component/kustomization.yaml": COMPONENT.format(patches=patches),
         "component/post-renderer.yaml": POST_RENDERER + indent(patches, " " * 6),
     }
@@ -134,3 +137,7 @@ def _merge_patch(pod: str, fields: str) -> str:
 if __name__ == "__main__":
     for path, content in generated().items():
         path.write_text(content)
+    if program := shutil.which(cache() / "bin/helm") or shutil.which("helm"):
+        (DEPLOY / "policy.yaml").write_text(policy_file(str(program)))
+    else:
+        print("Skipped deploy/policy.yaml. If you have changed the chart, install Helm.")

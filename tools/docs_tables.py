@@ -37,7 +37,6 @@ from service_precheck.cli import (
     graph,
     lint,
     monitor,
-    policy,
     rbac,
     why,
 )
@@ -65,7 +64,6 @@ SUBCOMMAND_OPTIONS = {
     "why": why.OPTIONS,
     "monitor": monitor.OPTIONS,
     "graph": graph.OPTIONS,
-    "policy": policy.OPTIONS,
     "rbac": rbac.OPTIONS,
     "demo": demo.OPTIONS,
 }

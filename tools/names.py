@@ -26,7 +26,6 @@ SUFFIXES = (".md", ".tpl", ".yaml", ".yml")
 NOTICE = re.compile(r"^\**Nothing is published yet(?:.*:\n\n```(?s:.*?)```|.*)\n\n", re.MULTILINE)
 # The commands that become simpler.
 COMMANDS = {
-    " --image registry.example/service-precheck:1": "",
     " install '.[cli]'": " install 'service-precheck[cli]'",
     "PATH-TO-CLONE": "service-precheck",
     " @ git+https://github.com/OWNER/service-precheck": "",
@@ -35,7 +34,6 @@ COMMANDS = {
 # At first, the image has the same name as the command. Only the text before it tells them apart.
 BEFORE_IMAGE = (
     "image: ",
-    "--image ",
     "--set image=",
     "newName: ",
     'orValue("") == "',

@@ -81,13 +81,16 @@ SUBCOMMANDS = {
     "why": "explain why a workload is not ready",
     "lint": "find problems in how workloads wait for their dependencies",
     "graph": "show the dependencies between workloads, and their start order",
-    "policy": "print the admission policy that adds gates to annotated pods",
     "rbac": "print the smallest Role that your kube: targets need",
     "causes": "explain a cause from the log, such as refused, and how to fix it",
     "completion": "print a completion script for bash or zsh",
     "demo": "show a gate that waits for four services to start",
     "help": "show the options of a scheme or a subcommand",
     "version": "print the version",
+}
+# The subcommands of earlier versions, and what replaces each.
+REMOVED_SUBCOMMANDS = {
+    "policy": "install the Helm chart in deploy/chart, or apply deploy/policy.yaml",
 }
 # The subcommands that do not hold anything back.
 NON_BLOCKING_SUBCOMMANDS = SUBCOMMANDS.keys() - {"check", "wait"}
@@ -243,18 +246,23 @@ def opening_reason(annotation: str) -> str:
 
 
 def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> InvalidInput | None:
-    """Return an error if the first target of a gate is a subcommand of `precheck`."""
-    if not parsed.operands or parsed.operands[0].text not in SUBCOMMANDS:
+    """Return an error if the first target of a gate is a subcommand of `precheck`, or was one."""
+    if not parsed.operands:
         return None
     subcommand, place = parsed.operands[0]
+    as_host = f"To wait for a host with this name, write dns://{subcommand}"
+    if replacement := REMOVED_SUBCOMMANDS.get(subcommand):
+        problem = f"the subcommand {subcommand} no longer exists"
+        return InvalidInput(problem, f"{replacement}. {as_host}", place)
+    if subcommand not in SUBCOMMANDS:
+        return None
     advice = f"did you mean `precheck {subcommand}`? "
     if runtime is Runtime.POD:
         advice += f"In a pod, write command: [precheck, {subcommand}]. "
     elif runtime is Runtime.CONTAINER:
         advice += f"With Docker, write docker run --entrypoint precheck IMAGE {subcommand}. "
-    advice += f"To wait for a host with this name, write dns://{subcommand}"
     problem = f"{subcommand} is a subcommand of precheck"
-    return InvalidInput(problem, advice, place)
+    return InvalidInput(problem, advice + as_host, place)
 
 
 def with_advice(errors: Sequence[InvalidInput], arguments: Sequence[str]) -> list[InvalidInput]:

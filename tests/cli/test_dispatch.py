@@ -205,6 +205,15 @@ def test_the_gate_runs_no_subcommand(line: str, subcommand: str) -> None:
     assert f"dns://{subcommand}" in done.stderr
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("line", ["policy", "policy --image a/b:1 --beta"])
+def test_a_removed_subcommand(line: str) -> None:
+    """An old script gets the replacement, and does not wait for a host with that name."""
+    done = precheck(*line.split())
+    assert (done.status, done.stdout) == (2, "")
+    assert "deploy/chart" in done.stderr
+
+
 def test_a_subcommand_in_a_container() -> None:
     """The gate is the image's entry point, so the advice shows how to replace it."""
     error = misplaced_subcommand(read_gate_arguments(["check", "db:1"], {}), Runtime.CONTAINER)

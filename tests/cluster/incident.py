@@ -31,7 +31,7 @@ class Incident:
             self.namespace.apply(*with_component(shop, **image_fields(image)))
             self.installation.callback(self.namespace.apply, shop)
         else:
-            self.installation.enter_context(installed(self.namespace, f"--image={image}"))
+            self.installation.enter_context(installed(self.namespace, f"image={image}"))
             self.namespace.apply(shop)
 
     def run(self, heading: str, number: int = 0) -> str:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -14,7 +13,7 @@ from service_precheck.core.project import DEFAULT_IMAGE
 from service_precheck.stack.model.api.injection import INJECT
 from tests.cluster.asking import User
 from tests.cluster.helpers import IMAGES, ROOT, Namespace, Object, new, until
-from tests.helpers.deploy import image_fields, with_component
+from tests.helpers.deploy import helm_template, image_fields, with_component
 from tests.helpers.guides import blocks
 from tools.cluster.settings import HAS_BETA_POLICY, kubeconfig
 
@@ -89,21 +88,21 @@ def order(pod: Object) -> list[str]:
     return [container["name"] for container in pod["spec"].get("initContainers", ())]
 
 
-def policy_text(namespace: Namespace, *options: str) -> str:
-    """Return the policy for one namespace, under its name, so that each test can have its own."""
-    precheck = Path(sys.executable).with_name("precheck")
-    words = [str(precheck), "policy", f"--image={GATE_IMAGE}", *options]
-    words += ["--namespace=another", f"--namespace={namespace.name}"]
-    if HAS_BETA_POLICY:
-        words.append("--beta")
-    text = subprocess.check_output(words, text=True)
+def policy_text(namespace: Namespace, *values: str) -> str:
+    """Return the policy for one namespace, under its name, so that each test can have its own.
+
+    `values` are values of the chart, such as `pullSecret=ours`.
+    """
+    namespaces = f"namespaces={{another,{namespace.name}}}"
+    values = (f"image={GATE_IMAGE}", namespaces, f"beta={HAS_BETA_POLICY}", *values)
+    text = helm_template("--no-hooks", f"--set={','.join(values)}")
     return text.replace("ame: service-precheck\n", f"ame: {namespace.name}\n")
 
 
 @contextmanager
-def installed(namespace: Namespace, *options: str) -> Iterator[None]:
+def installed(namespace: Namespace, *values: str) -> Iterator[None]:
     """Apply the policy for one namespace. Wait until it has an effect."""
-    text = policy_text(namespace, *options)
+    text = policy_text(namespace, *values)
     namespace.kubectl("apply", "--filename=-", stdin=text)
     try:
         wait_for_policy(namespace, is_active=True)

@@ -361,7 +361,7 @@ def test_the_pull_secret(namespace: Namespace) -> None:
     def secrets(**spec: object) -> object:
         return admitted(namespace, annotated("db", **spec))["spec"]["imagePullSecrets"]
 
-    with installed(namespace, "--pull-secret=ours"):
+    with installed(namespace, "pullSecret=ours"):
         assert secrets() == secrets(imagePullSecrets=[ours]) == [ours]
         assert secrets(serviceAccountName="app") == [theirs, ours]
 
@@ -445,7 +445,7 @@ def test_a_chart_with_auto(own: Namespace, tmp_path: Path) -> None:
 
 def test_why_names_the_policy_for_its_image(namespace: Namespace) -> None:
     """The workload's own manifest does not contain this image."""
-    with installed(namespace, "--image=registry.invalid/precheck:1"):
+    with installed(namespace, "image=registry.invalid/precheck:1"):
         namespace.apply(annotated("localhost"))
         namespace.wait_for_status("initContainerStatuses[0].state", "ImagePull")
         assert "correct the policy's image" in why(namespace)

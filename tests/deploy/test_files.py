@@ -10,15 +10,17 @@ import pytest
 import yaml
 
 from image.release import pack_deploy
-from service_precheck.core.project import DEFAULT_IMAGE, VERSION
+from service_precheck.core.project import VERSION
 from service_precheck.stack.model.api.injection import COMPONENT_GATE, CONTAINER, INJECT
 from tests.helpers.deploy import Object, helm_template, with_component
 from tests.helpers.guides import blocks, guide
-from tests.helpers.process import call, need
+from tests.helpers.process import call, need, need_cached
 from tests.stack.builders import annotated, service, verdicts, with_pod, workload
+from tools.deploy import policy_file
 
 pytestmark = [pytest.mark.system, pytest.mark.smoke]
 
+POLICY = "MutatingAdmissionPolicy"
 SERVERS = workload("db"), service("db")
 APP = {"name": "app", "image": "x", "env": [{"name": "HOST", "value": "db"}]}
 
@@ -34,20 +36,20 @@ def labelled(targets: str = "env(HOST):80", **pod: object) -> Object:
     return web
 
 
-def test_the_defaults_agree(tmp_path: Path) -> None:
-    """The file, the release's chart and the command give the same objects."""
+def test_the_file_is_current(tmp_path: Path) -> None:
+    """A release's `policy.yaml` is what `make docs` would write from the release's chart."""
     pack_deploy(VERSION, tmp_path)
-    from_chart = helm_template(chart=tmp_path / f"service-precheck-chart-{VERSION}.tgz")
-    from_command = call("policy", f"--image={DEFAULT_IMAGE}").stdout
-    assert objects(from_chart) == objects(from_command)
-    assert objects((tmp_path / "policy.yaml").read_text()) == objects(from_command)
+    chart = tmp_path / f"service-precheck-chart-{VERSION}.tgz"
+    text = (tmp_path / "policy.yaml").read_text()
+    assert text == policy_file(need_cached("helm"), chart)
+    assert [item["kind"] for item in objects(text)] == [POLICY, f"{POLICY}Binding"]
 
 
-def test_each_value_is_an_option() -> None:
-    """The chart and the command also agree with other settings."""
-    from_chart = helm_template("--set=image=a/b:1,pullSecret=c,beta=true,namespaces={no,d}")
-    options = ("--image=a/b:1", "--pull-secret=c", "--beta", "-n", "no", "-n", "d")
-    assert objects(from_chart) == objects(call("policy", *options).stdout)
+def test_names_of_namespaces_stay_text() -> None:
+    """YAML would read these names as a boolean and a number."""
+    policy, *_ = objects(helm_template("--set-string=namespaces={no,123}"))
+    (by_name,) = policy["spec"]["matchConstraints"]["namespaceSelector"]["matchExpressions"]
+    assert by_name["values"] == ["no", "123"]
 
 
 @pytest.mark.parametrize("value", ["namespace=shop", 'image=a"b', "image.tag=1", "beta=yes"])

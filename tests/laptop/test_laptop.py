@@ -131,7 +131,6 @@ def test_subcommands() -> None:
     """The demo also covers TLS and DNS. Pipes contain UTF-8."""
     run(PRECHECK, "demo", "--duration=2s")
     run(PRECHECK, "explain", SERVERS[0])
-    run(PRECHECK, "policy", "--image=precheck:1")
     run(PRECHECK, "graph", str(ROOT / "examples/kubernetes"))
     pod = (
         "{apiVersion: v1, kind: Pod, metadata: {name: ショップ},"

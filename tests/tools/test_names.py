@@ -16,8 +16,9 @@ import pytest
 from service_precheck.core import project
 from service_precheck.core.project import VERSION
 from tests.helpers.guides import ROOT
+from tests.helpers.process import need_cached
 from tools import names
-from tools.deploy import generated
+from tools.deploy import generated, policy_file
 
 pytestmark = pytest.mark.slow
 
@@ -81,7 +82,7 @@ def test_the_generated_pages_stay_current(tmp_path: Path) -> None:
     run = partial(subprocess.run, cwd=root, env={**os.environ, "PYTHONPATH": "src"}, check=True)
     own_environment = f"BIN={Path(sys.executable).parent}", "--assume-old=.venv/dev.stamp"
     run(["make", "names", f"REPOSITORY={REPOSITORY}", f"IMAGE={IMAGE}", *own_environment])
-    assert IMAGE in (root / "docs/reference/commands.md").read_text()
+    assert IMAGE in (root / "docs/guides/argo-cd.md").read_text()
     run([sys.executable, "-m", "bench.docs_tables", "--check"])
 
 
@@ -123,9 +124,12 @@ def test_links_work_on_the_package_index(copy: Path) -> None:
     assert f"https://raw.githubusercontent.com/{REPOSITORY}/HEAD/docs/pictures/live.svg" in links
 
 
-def test_the_policy_has_the_image(copy: Path) -> None:
-    """`precheck policy` needs no `--image` either."""
-    assert f'image: "{IMAGE}:{VERSION}"' in precheck(copy, "policy").stdout
+@pytest.mark.system
+def test_the_policy_stays_current(copy: Path) -> None:
+    """The chart and `policy.yaml` get the same image."""
+    text = (copy / "deploy/policy.yaml").read_text()
+    assert f'image: "{IMAGE}:{VERSION}"' in text
+    assert text == policy_file(need_cached("helm"), copy / "deploy/chart")
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,3 @@
-# `make docs` generates this file in the repository of service-precheck.
 # Kubernetes adds a gate to each new pod that has the annotation service-precheck/wait-for.
 # Default values are spelled out, so that Argo CD sees no drift.
 apiVersion: admissionregistration.k8s.io/{{ ternary "v1beta1" "v1" .Values.beta }}
