@@ -5,7 +5,8 @@ image: service-precheck
 pullSecret: ""
 # The policy changes only the pods in these namespaces. An empty list means all namespaces.
 namespaces: []
-# Use the beta API of Kubernetes 1.34 and 1.35, which the API server must have enabled.
+# Let `helm template` use the beta API of Kubernetes 1.34 and 1.35.
+# With a cluster, the chart chooses the API itself, and ignores this value.
 beta: false
 # With false, new pods get no gate. The policy stays in the cluster, so this needs no pruning.
 enabled: true

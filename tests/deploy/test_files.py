@@ -21,6 +21,7 @@ from tools.deploy import policy_file
 pytestmark = [pytest.mark.system, pytest.mark.smoke]
 
 POLICY = "MutatingAdmissionPolicy"
+V1, BETA = "admissionregistration.k8s.io/v1", "admissionregistration.k8s.io/v1beta1"
 SERVERS = workload("db"), service("db")
 APP = {"name": "app", "image": "x", "env": [{"name": "HOST", "value": "db"}]}
 
@@ -43,6 +44,29 @@ def test_the_file_is_current(tmp_path: Path) -> None:
     text = (tmp_path / "policy.yaml").read_text()
     assert text == policy_file(need_cached("helm"), chart)
     assert [item["kind"] for item in objects(text)] == [POLICY, f"{POLICY}Binding"]
+
+
+@pytest.mark.parametrize(
+    ("apis", "beta", "chosen"),
+    [
+        ([], False, V1),
+        ([], True, BETA),
+        (["v1/Pod", V1, f"{BETA}/{POLICY}"], False, BETA),
+        (["v1/Pod", f"{V1}/{POLICY}", f"{BETA}/{POLICY}"], True, V1),
+    ],
+)
+def test_the_api_version(apis: list[str], beta: bool, chosen: str) -> None:
+    """The cluster's newest version wins. The value decides only without a cluster."""
+    options = (f"--api-versions={api}" for api in apis)
+    policy, binding = objects(helm_template("--no-hooks", f"--set=beta={beta}", *options))
+    assert policy["apiVersion"] == binding["apiVersion"] == chosen
+
+
+def test_a_cluster_without_the_api(capfd: pytest.CaptureFixture[str]) -> None:
+    """The error names the Component, even if the cluster has other kinds in the same group."""
+    with pytest.raises(subprocess.CalledProcessError):
+        helm_template(f"--api-versions=v1/Pod,{V1},{BETA}", "--set=beta=true")
+    assert "Component" in capfd.readouterr().err
 
 
 def test_names_of_namespaces_stay_text() -> None:

@@ -1,6 +1,6 @@
 # Kubernetes adds a gate to each new pod that has the annotation service-precheck/wait-for.
 # Default values are spelled out, so that Argo CD sees no drift.
-apiVersion: admissionregistration.k8s.io/{{ ternary "v1beta1" "v1" .Values.beta }}
+apiVersion: {{ include "service-precheck.apiVersion" . }}
 kind: MutatingAdmissionPolicy
 metadata:
   name: service-precheck
@@ -153,7 +153,7 @@ spec:
             (has(object.spec.imagePullSecrets) ? [] : [JSONPatch{op: "add", path: "/spec/imagePullSecrets", value: []}]) +
             [JSONPatch{op: "add", path: "/spec/imagePullSecrets/-", value: {"name": variables.pullSecret}}]
 ---
-apiVersion: admissionregistration.k8s.io/{{ ternary "v1beta1" "v1" .Values.beta }}
+apiVersion: {{ include "service-precheck.apiVersion" . }}
 kind: MutatingAdmissionPolicyBinding
 metadata:
   name: service-precheck
