@@ -123,9 +123,10 @@ def read_cluster(kubectl: Kubectl, more_kinds: Sequence[str] = ()) -> tuple[Stac
         problem = f"kubectl failed: {without_values(required.error)}"
         remedy = "check that kubectl get pods works, and that you have the role view"
         raise invalid(problem, remedy)
-    objects = chain.from_iterable(reply.objects for reply in replies)
+    objects = list(chain.from_iterable(reply.objects for reply in replies))
     failed = zip(optional_kinds, optional, strict=True)
     unread = [kind for kind, reply in failed if reply.error and not reply.lacks_kind]
     whole = (resource for resource in objects if not _is_part_of_workload(resource))
+    owned = filter(_is_part_of_workload, objects)
     # We do not ask for the objects of operators, which may still create something.
-    return Stack(whole, has_unseen_parts=True), unread
+    return Stack(whole, has_unseen_parts=True, parts=owned), unread

@@ -29,13 +29,21 @@ class Stack:
     workloads: those that run their own pods. A pod of an operator is a workload of its own.
     written_workloads: the same, without the pods that we only expect from operators.
     pods: all pods.
+    parts: the pods and Jobs that `lint` and `graph` have read from a cluster, but for which their
+        workloads stand. No other attribute or method includes them.
     """
 
     def __init__(
-        self, objects: Iterable[Object], name: str = "", *, has_unseen_parts: bool = False
+        self,
+        objects: Iterable[Object],
+        name: str = "",
+        *,
+        has_unseen_parts: bool = False,
+        parts: Iterable[Object] = (),
     ) -> None:
         self.name = name
         self.has_unseen_parts = has_unseen_parts
+        self.parts = list(parts)
         self.cache: dict[Hashable, object] = {}
         self._by_reference = {resource.reference: resource for resource in objects}
         mere_templates = self._lend_templates()
