@@ -12,6 +12,7 @@ import subprocess
 from pathlib import Path
 from textwrap import indent
 
+from service_precheck.arguments import RESTART_FILE
 from service_precheck.core.project import DEFAULT_IMAGE
 from service_precheck.stack.model.api.injection import ARGUMENT, COMPONENT_GATE, INJECT, VOLUME
 from tools.servers.paths import cache
@@ -37,6 +38,8 @@ initContainers:
     securityContext: {{privileged: null, capabilities: {{add: null}}}}
     volumeMounts:
       - {{name: {VOLUME}, mountPath: /{VOLUME}}}
+"""
+VOLUMES = f"""\
 volumes:
   - name: {VOLUME}
     downwardAPI:
@@ -46,6 +49,12 @@ volumes:
         - path: open
           fieldRef: {{apiVersion: v1, fieldPath: "metadata.annotations['service-precheck/open']"}}
 """  # noqa: E501 these are lines of YAML
+# Kubernetes requires `restartPolicy: Always` of these kinds. The file's content does not matter.
+ALWAYS_RESTARTING = "Deployment|StatefulSet|DaemonSet"
+RESTART_ITEM = f"""\
+        - path: {RESTART_FILE}
+          fieldRef: {{apiVersion: v1, fieldPath: metadata.name}}
+"""
 COMPONENT = """\
 # This Component adds a gate to each workload with the label service-precheck/inject. The gate waits
 # for the targets in the pod's annotation service-precheck/wait-for.
@@ -107,24 +116,30 @@ def _patches(kinds: str, pod: str) -> str:
         hide += f"- {{op: copy, from: {hidden}/{name}, path: {pod}/{name}}}\n"
         restore += move(f"{pod}/{name}", f"{hidden}/{name}")
     restore += move(hidden, pod)
-    steps = (
-        ("Show the merge patches only the two lists that they extend.", both, hide),
-        ("Add the gate before all init containers.", both, _merge_patch(pod, NEW_GATE)),
-        ("Copy settings. Missing ones become null.", both, copy("securityContext", "resources")),
-        ("Copy the mounts, unless the gate stays first.", "true", copy("volumeMounts")),
-        ("Drop privileges, and mount the annotations.", both, _merge_patch(pod, FINISHED_GATE)),
-        ("Copy the variables, and put the other fields back.", both, restore),
-        ("Move the gate to the end.", "true", move(gate, f"{pod}/initContainers/-")),
+
+    def step(comment: str, labels: str, patch: str, kinds: str = kinds) -> str:
+        return (
+            f"# {comment}\n"
+            f"- target:\n"
+            f"    group: apps|batch\n"
+            f"    kind: {kinds}\n"
+            f"    labelSelector: {INJECT} in ({labels})\n"
+            f"  patch: |\n{indent(patch, '    ')}"
+        )
+
+    text = step("Show the merge patches only the two lists that they extend.", both, hide)
+    text += step("Add the gate before all init containers.", both, _merge_patch(pod, NEW_GATE))
+    text += step(
+        "Copy settings. Missing ones become null.", both, copy("securityContext", "resources")
     )
-    return "".join(
-        f"# {comment}\n"
-        f"- target:\n"
-        f"    group: apps|batch\n"
-        f"    kind: {kinds}\n"
-        f"    labelSelector: {INJECT} in ({labels})\n"
-        f"  patch: |\n{indent(patch, '    ')}"
-        for comment, labels, patch in steps
-    )
+    text += step("Copy the mounts, unless the gate stays first.", "true", copy("volumeMounts"))
+    finish = _merge_patch(pod, FINISHED_GATE + VOLUMES)
+    text += step("Drop privileges, and mount the annotations.", both, finish)
+    if ALWAYS_RESTARTING in kinds:
+        allow = _merge_patch(pod, VOLUMES + RESTART_ITEM)
+        text += step("Let the gate exit to get fresh variables.", both, allow, ALWAYS_RESTARTING)
+    text += step("Copy the variables, and put the other fields back.", both, restore)
+    return text + step("Move the gate to the end.", "true", move(gate, f"{pod}/initContainers/-"))
 
 
 def _merge_patch(pod: str, fields: str) -> str:

@@ -76,6 +76,28 @@
                             fieldRef: {apiVersion: v1, fieldPath: "metadata.annotations['service-precheck/wait-for']"}
                           - path: open
                             fieldRef: {apiVersion: v1, fieldPath: "metadata.annotations['service-precheck/open']"}
+        # Let the gate exit to get fresh variables.
+        - target:
+            group: apps|batch
+            kind: Deployment|StatefulSet|DaemonSet
+            labelSelector: service-precheck/inject in (true,first)
+          patch: |
+            apiVersion: v1
+            kind: Any
+            metadata: {name: any}
+            spec:
+              template:
+                spec:
+                  volumes:
+                    - name: precheck-annotations
+                      downwardAPI:
+                        items:
+                          - path: wait-for
+                            fieldRef: {apiVersion: v1, fieldPath: "metadata.annotations['service-precheck/wait-for']"}
+                          - path: open
+                            fieldRef: {apiVersion: v1, fieldPath: "metadata.annotations['service-precheck/open']"}
+                          - path: restarts-always
+                            fieldRef: {apiVersion: v1, fieldPath: metadata.name}
         # Copy the variables, and put the other fields back.
         - target:
             group: apps|batch

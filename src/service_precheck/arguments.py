@@ -26,6 +26,9 @@ HELP_COLUMNS = 80
 WAIT_FOR = "service-precheck/wait-for"
 OPEN = "service-precheck/open"
 ANNOTATIONS_OPTION = "--annotations"
+# That folder has this file in a pod with `restartPolicy: Always`. An option instead of the file
+# would be an error for older images of the gate.
+RESTART_FILE = "restarts-always"
 
 FROM = Option(
     "from", PATH, "read targets from a file, one per line; - means standard input", many=True

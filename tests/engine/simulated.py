@@ -32,7 +32,7 @@ from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Group
-from service_precheck.targets.options.security import ON_AUTH_REFUSED
+from service_precheck.targets.options.security import ON_AUTH_REFUSED, PASSWORD_ENV
 from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 
@@ -129,7 +129,7 @@ class Simulation:
             proves="the script",
             not_proves="anything else",
             example="x://a",
-            options=(Option("password-file", TEXT, "a file"), ON_AUTH_REFUSED),
+            options=(Option("password-file", TEXT, "a file"), PASSWORD_ENV, ON_AUTH_REFUSED),
             min_interval=min_interval,
         )
         self._watched = Scheme(

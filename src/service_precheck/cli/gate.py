@@ -38,7 +38,7 @@ from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
 from . import ready_file
-from .annotations import reason_to_open, unparsed_targets
+from .annotations import is_restarted, reason_to_open, unparsed_targets
 from .handover import candidates, execute
 from .sources import Request, read_request
 from .syntax import Syntax
@@ -78,6 +78,7 @@ exit status:
   1      a target has failed, so the gate stopped waiting
   2      invalid input
   70     an internal error in the gate
+  75     an injected gate restarts, to read a refused password again
   124    the timeout expired
   126    COMMAND cannot be executed
   127    COMMAND was not found
@@ -186,7 +187,12 @@ def wait(
     folder = options["annotations"]
     return Gate(
         root,
-        Settings(options["timeout"], options["interval"], options["keep-waiting"]),
+        Settings(
+            options["timeout"],
+            options["interval"],
+            options["keep-waiting"],
+            is_restarted=is_restarted(folder),
+        ),
         formats.choose(
             options["output"],
             options["verbose"],

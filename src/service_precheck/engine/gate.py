@@ -3,6 +3,12 @@
 One loop in the main thread starts the attempts that are due, takes their verdicts, and judges the
 tree. While some leaves are not ready, the gate does not probe the ready ones again. So before it
 opens, it probes each leaf whose last verdict is older than a second.
+
+A process keeps its variables for as long as it runs, so a gate would never notice that somebody has
+corrected a Secret. An application without a gate does, because it crashes, and the kubelet starts
+it with fresh variables. So a gate that `is_restarted` exits once a server has refused a password
+from its variables for two minutes. It never does so for a target with a timeout, which would then
+start again, and never expire.
 """
 
 from __future__ import annotations
@@ -40,6 +46,8 @@ LAST_ATTEMPT_SECONDS = 1.0
 MAX_SLEEP_SECONDS = 60.0
 # If somebody can open the gate by hand, the loop asks this often whether they have.
 REASON_POLL_SECONDS = 1.0
+# A server may refuse a password from variables for this many seconds before the gate restarts.
+RESTART_SECONDS = 120.0
 REFUSED_LOGIN_NOTE = (
     "the gate waits longer after each refused login, up to 30 s, because servers lock accounts; "
     "if the account will be created later and this server never locks accounts, add #interval=1s"
@@ -96,6 +104,7 @@ class Gate:
             self._optional_deadline += OPTIONAL_GRACE_SECONDS
         # The number of failures when the gate last checked whether it can still open.
         self._judged = 0
+        self._needs_restart = False
 
     def waited(self) -> float:
         """Return the seconds since the gate began."""
@@ -215,9 +224,20 @@ class Gate:
         else:
             longest = self._deadlines.longest_pause(leaf)
         self._prober.retry(leaf, verdict, longest=longest, interval=self._interval(leaf))
+        self._needs_restart |= self._has_outdated_password(leaf)
         if self._report.verbose:
             self._report.attempted(self._tree.state(leaf))
         self._report_changes(leaf)
+
+    def _has_outdated_password(self, leaf: Leaf) -> bool:
+        """Return True if a leaf blocks the gate, and only new variables may change that."""
+        if not (self.settings.is_restarted and leaf.plan.target.has_password_from_variable):
+            return False
+        if not leaf.pacing.refusals or leaf.checked - leaf.pacing.refused_since < RESTART_SECONDS:
+            return False
+        if self.settings.timeout is not None or leaf.plan.optional or not leaf.plan.must_be_ready:
+            return False
+        return all(node.blocks and node.deadline is None for node in upwards(leaf))
 
     def _interval(self, leaf: Leaf) -> float | None:
         """Return the pause that the user has chosen for a leaf, or None for the schedule."""
@@ -270,6 +290,8 @@ class Gate:
             self._judged = tree.failures
             if not can_pass(tree.root):
                 return self._failure_status()
+        if self._needs_restart:
+            return ExitStatus.RESTART
         if now >= self._deadlines.end:
             return None if self._deadlines.in_grace(now) else ExitStatus.TIMED_OUT
         return ExitStatus.FAILED if self.settings.once else None

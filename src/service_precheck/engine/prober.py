@@ -285,6 +285,8 @@ class Prober:
         if pacing.activity is Activity.PROBING and pause is None:
             return
         if verdict.cause == Cause.AUTH_REFUSED:
+            if not pacing.refusals:
+                pacing.refused_since = leaf.checked
             pacing.refusals += 1
         else:
             pacing.refusals = 0

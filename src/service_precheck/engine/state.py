@@ -25,6 +25,8 @@ class ExitStatus(IntEnum):
     FAILED = 1
     INVALID_INPUT = 2
     DEFECT = 70
+    # The gate needs the present values of its variables. This is EX_TEMPFAIL in sysexits.h.
+    RESTART = 75
     TIMED_OUT = 124
     NOT_EXECUTABLE = 126
     NOT_FOUND = 127
@@ -34,13 +36,15 @@ class Settings(NamedTuple):
     """How to wait. Durations are in seconds.
 
     `timeout` is None for no timeout, and `interval` is None for the delays of the schedule. With
-    `once`, the gate probes each target only once.
+    `once`, the gate probes each target only once. `is_restarted` means that something starts the
+    gate again if it exits, with the present values of its variables.
     """
 
     timeout: float | None = None
     interval: float | None = None
     keep_waiting: bool = False
     once: bool = False
+    is_restarted: bool = False
 
 
 class State(Immutable):

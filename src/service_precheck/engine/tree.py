@@ -55,6 +55,8 @@ class Pacing:
         self.refusals = 0
         # While `refusals` is not 0, the time at which to retry the login with the same credentials.
         self.refused_until = begun
+        # While `refusals` is not 0, the time of the first of them.
+        self.refused_since = begun
         self.last_attempt = AttemptSummary()
 
 

@@ -27,6 +27,7 @@ MAX_LINE_BYTES = 4096
 RESULTS: dict[int, str] = {
     ExitStatus.OPEN: "open",
     ExitStatus.FAILED: "failed",
+    ExitStatus.RESTART: "failed",
     ExitStatus.TIMED_OUT: "timed-out",
 }
 

@@ -145,6 +145,12 @@ def sentence(outcome: Outcome) -> str:
     if outcome.ready:
         return f"open {took}: {_result(outcome.states)}"
     blocked = blocking(outcome.states)
+    if outcome.status is ExitStatus.RESTART:
+        refused = [state for state in leaves(blocked) if state.cause is Cause.AUTH_REFUSED]
+        return (
+            f"restarting {took} to read the variables again, "
+            f"because the password for {listed(refused, MAX_NAMED)} may have changed"
+        )
     if not blocked:
         were = passed(outcome.states)
         return f"gave up {took}: everything was {were}, but the last check did not finish"
@@ -222,6 +228,8 @@ def advice(outcome: Outcome) -> str:
     action = _causes_command(*causes)
     if not blocking(outcome.states):
         action = "raise --timeout, because the gate checks targets once more before it opens"
+    if outcome.status is ExitStatus.RESTART:
+        action = "correct the Secret or the account; the kubelet restarts the gate on its own"
     return f"service-precheck exits with status {outcome.status}. What to do: {action}"
 
 
@@ -248,7 +256,9 @@ def remedy(state: State) -> str:
 
 
 def needs_advice(outcome: Outcome) -> bool:
-    """Return False if only one dependency blocks and it has a hint."""
+    """Return False if only one dependency blocks, and its hint is enough."""
+    if outcome.status is ExitStatus.RESTART:
+        return True
     blocked = leaves(blocking(outcome.states))
     return len(blocked) != 1 or blocked[0].verdict is None or not blocked[0].verdict.hint
 

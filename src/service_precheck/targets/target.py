@@ -412,6 +412,7 @@ class Target(Immutable):
         address, and its probe only reports this problem.
     found_in: the settings in which `auto` has found the target; none if the user has written it.
     inference: set for the targets of `auto`, and for a whole `env(NAME)` that names a server.
+    is_password_inserted: True if `password` is the value of a variable, or a part of one.
     """
 
     def __init__(
@@ -433,6 +434,7 @@ class Target(Immutable):
         unusable: InvalidInput | None = None,
         found_in: tuple[str, ...] = (),
         inference: Inference | None = None,
+        is_password_inserted: bool = False,
     ) -> None:
         self.scheme: Final = scheme
         self.host: Final = host
@@ -449,6 +451,7 @@ class Target(Immutable):
         self.unusable: Final = unusable
         self.found_in: Final = found_in
         self.inference: Final = inference
+        self.is_password_inserted: Final = is_password_inserted
         found = {*secrets, password.reveal(), *query_secrets(query, scheme.query)}
         if len(user) > MAX_UNMASKED_LENGTH and self.user_may_be_token():
             found.add(user)
@@ -459,8 +462,8 @@ class Target(Immutable):
 
     def _meaning(self) -> dict[str, object]:
         """Return the fields that say what the target requires."""
-        for_output = ("apart", "secrets", "notes", "inference")
-        return {name: value for name, value in vars(self).items() if name not in for_output}
+        incidental = ("apart", "secrets", "notes", "inference", "is_password_inserted")
+        return {name: value for name, value in vars(self).items() if name not in incidental}
 
     def __hash__(self) -> int:
         return hash((self.host, self.port, self.path, self.given))
@@ -571,6 +574,12 @@ class Target(Immutable):
         """Return True if the target names a password."""
         named = any(name.startswith("password-") for name, _ in self.given)
         return bool(self.password) or named or ("aws-iam", True) in self.given
+
+    @property
+    def has_password_from_variable(self) -> bool:
+        """True if a password comes from the environment, which never changes in a process."""
+        names_variable = any(name.endswith("password-env") for name, _ in self.given)
+        return names_variable or self.is_password_inserted
 
     def user_may_be_token(self) -> bool:
         """Return True if the user before the host may be a secret."""

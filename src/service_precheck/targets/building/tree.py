@@ -11,6 +11,7 @@ from service_precheck.targets.target import ON_TIMEOUT, Target
 from service_precheck.targets.templates.template import (
     GroupTemplate,
     Phrase,
+    Place,
     TargetTemplate,
     Template,
     option_templates,
@@ -63,11 +64,15 @@ class Builder:
 
     def checked(self, node: Node, template: TargetTemplate) -> Node:
         """Return the targets for one template, after their schemes have checked them."""
+        places = {variable.place for variable in template.address.variables}
+        may_insert_password = not places.isdisjoint((Place.ADDRESS, Place.PASSWORD))
 
         def finished(target: Target) -> Target:
             target = checked(target, template, self.variables)
             if self.probed:
                 check_for_probing(target, template, self.variables)
+            if target.password and may_insert_password:
+                return target.replace(is_password_inserted=True)
             return target
 
         return map_leaves(node, finished)
