@@ -97,3 +97,11 @@ def test_an_annotation_cannot_name_a_kubeconfig(tmp_path: Path, line: str) -> No
     assert understand([target], {}).root.members
     with pytest.raises(UsageError, match="an annotation cannot use #kubeconfig"):
         understand(list(volume(tmp_path, target)), {})
+
+
+def test_a_word_switches_the_gate_off(tmp_path: Path) -> None:
+    """The gate of the Component then has no targets. Beside a target, the word is an error."""
+    assert understand(list(volume(tmp_path, "False\n")), {}).root.members == ()
+    with pytest.raises(UsageError, match="write dns://off"):
+        understand(list(volume(tmp_path, "db\noff")), {})
+    assert understand(["off"], {}).root.members

@@ -21,7 +21,7 @@ from service_precheck.targets.advice.foreign_syntax import (
     misplaced_commands,
     starts_with_tool,
 )
-from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
+from service_precheck.targets.grammar import TARGETS_VARIABLE, annotation_lines, lines, parse_all
 from service_precheck.targets.groups import Group
 from service_precheck.targets.masking import mask
 
@@ -61,7 +61,7 @@ def read_request(
     annotations = parsed.options.get("annotations")
     if annotations:
         path = os.path.join(annotations, TARGETS_FILE)
-        texts += lines(_read_file(path, ANNOTATIONS_OPTION, timeout, errors), WAIT_FOR)
+        texts += annotation_lines(_read_file(path, ANNOTATIONS_OPTION, timeout, errors), WAIT_FOR)
     root = None
     try:
         root = parse_all(

@@ -22,6 +22,8 @@ MAX_TARGETS = 10_000
 MAX_ERRORS = 100
 # The environment variable with targets, one on each line.
 TARGETS_VARIABLE = "PRECHECK_TARGETS"
+# Alone in the annotation, one of these words switches the gate off. The policy has the same list.
+OFF_WORDS = ("false", "disabled", "none", "off")
 
 
 def parse(text: str) -> Node:
@@ -53,6 +55,8 @@ def parse_all(
     errors: list[InvalidInput] = []
     for text, place in texts:
         try:
+            if in_annotation:
+                _reject_off_word(text)
             members.append(_read(text, builder))
             if in_annotation:
                 _reject_programs(members[-1])
@@ -80,6 +84,14 @@ def _read(argument: str, builder: Builder) -> Node:
         advice = f"remove it, or write >- in YAML; {ECHO_ADDS_LINE_BREAK}"
         raise invalid("the target ends with a line break", advice, part="\n")
     return node
+
+
+def _reject_off_word(text: str) -> None:
+    """Raise UsageError, because the word would otherwise be a host that never exists."""
+    if text.lower() in OFF_WORDS:
+        problem = "this word switches the gate off only if it is the whole annotation"
+        advice = f"remove it or all other lines; for a host with this name, write dns://{text}"
+        raise invalid(problem, advice)
 
 
 def _reject_programs(node: Node) -> None:
@@ -133,6 +145,13 @@ def lines(text: str, source: str) -> Iterator[tuple[str, str]]:
     for number, line in enumerate(re.split(r"\r\n?|\n", text), 1):
         if target := _without_comment(line.strip()):
             yield target, f"{source}:{number}"
+
+
+def annotation_lines(text: str, source: str) -> list[tuple[str, str]]:
+    """Like `lines`, but an annotation that consists of one of the OFF_WORDS has no targets."""
+    found = list(lines(text, source))
+    is_off = len(found) == 1 and found[0][0].lower() in OFF_WORDS
+    return [] if is_off else found
 
 
 def _without_comment(line: str) -> str:
