@@ -23,21 +23,28 @@ spec:
     - name: has-a-target
       expression: |
         object.metadata.?annotations[?"service-precheck/wait-for"].orValue("").matches(r"(?m)^\s*[^#\s]")
+    # The annotation is one of these words, perhaps with comments.
+    - name: is-not-switched-off
+      expression: |
+        !object.metadata.?annotations[?"service-precheck/wait-for"].orValue("")
+          .matches(r"(?i)^(\s*#.*\n)*\s*(false|disabled|none|off)(\s+#.*)*\s*$")
     - name: runs-on-linux
       expression: |
         object.spec.?os.name.or(object.spec.?nodeSelector[?"kubernetes.io/os"]).orValue("") != "windows"
     - name: has-no-gate-of-the-component
       expression: |
         !object.spec.?initContainers.orValue([]).exists(c, c.name == "precheck-injected")
+    # A webhook may have put its own program before the command of a gate, as Bank-Vaults does.
     - name: has-no-gate-of-its-own
       expression: |
         !object.spec.?initContainers.orValue([]).exists(c,
           !has(c.restartPolicy) &&
-          c.?args[?0].orValue("") != "--annotations=/precheck-annotations" &&
-          (has(c.command) ?
-            c.command[0].matches("(^|/)(service-)?precheck$") :
-            c.?image.orValue("").matches("(^|/)(service-)?precheck([:@][^/]*)?$") ||
-            c.?image.orValue("") == "service-precheck"))
+          !("--annotations=/precheck-annotations" in c.?command.orValue([]) + c.?args.orValue([])) &&
+          (c.?command[?0].orValue("").matches("(^|/)(service-)?precheck$") ||
+            (c.?image.orValue("").matches("(^|/)(service-)?precheck([:@][^/]*)?$") ||
+              c.?image.orValue("") == "service-precheck") &&
+            (!has(c.command) || (c.command + c.?args.orValue([]))
+              .exists(word, word.matches("^(/precheck/bin/)?(service-)?precheck$")))))
     # This policy can reject a pod only by failing. The error quotes the expression, including the comment in it.
     - name: has-the-container
       expression: |
@@ -54,7 +61,8 @@ spec:
     - name: earlier
       expression: |
         object.spec.?initContainers.orValue([])
-          .map(c, c.?args[?0].orValue("")).indexOf("--annotations=/precheck-annotations")
+          .map(c, "--annotations=/precheck-annotations" in c.?command.orValue([]) + c.?args.orValue([]))
+          .indexOf(true)
     # The init containers besides that gate.
     - name: inits
       expression: object.spec.?initContainers.orValue([]).transformList(i, c, i != variables.earlier, c)
@@ -125,7 +133,8 @@ spec:
               image: "service-precheck",
               imagePullPolicy: "IfNotPresent"
             }}] +
-          [JSONPatch{op: "add", path: variables.gate + "/args", value: ["--annotations=/precheck-annotations"]}] +
+          (variables.earlier >= 0 ? [] :
+            [JSONPatch{op: "add", path: variables.gate + "/args", value: ["--annotations=/precheck-annotations"]}]) +
           [JSONPatch{op: "add", path: variables.gate + "/volumeMounts", value: []}] +
           variables.fields.map(field, JSONPatch{op: "copy", from: variables.from + field, path: variables.gate + field}) +
           variables.privileges.map(field, JSONPatch{op: "remove", path: variables.gate + field}) +
@@ -134,6 +143,7 @@ spec:
           [JSONPatch{op: "add", path: variables.gate + "/volumeMounts/-", value:
             {"name": "precheck-annotations", "mountPath": "/precheck-annotations"}}]
     # The gate reads its annotations from files, which the kubelet keeps up to date.
+    # The mere file restarts-always allows it to exit, so that it gets fresh variables.
     - patchType: JSONPatch
       jsonPatch:
         expression: |
@@ -144,7 +154,10 @@ spec:
               "downwardAPI": dyn({"items": ["wait-for", "open"].map(name, {
                 "path": dyn(name),
                 "fieldRef": dyn({"fieldPath": "metadata.annotations['service-precheck/" + name + "']"})
-              })})
+              }) + (object.spec.?restartPolicy.orValue("Always") != "Always" ? [] : [{
+                "path": dyn("restarts-always"),
+                "fieldRef": dyn({"fieldPath": "metadata.name"})
+              }])})
             }}]
     - patchType: JSONPatch
       jsonPatch:

@@ -6,13 +6,14 @@ import json
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import msgspec
 import pytest
 import yaml
 
-from service_precheck.arguments import WAIT_FOR
+from service_precheck.arguments import OPEN, WAIT_FOR
 from service_precheck.stack.model.api import injection
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import (
@@ -23,10 +24,13 @@ from service_precheck.stack.model.api.injection import (
     VOLUME,
 )
 from service_precheck.stack.model.api.pods import PodTemplate
+from service_precheck.targets.grammar import OFF_WORDS
 from tests.cluster import webhook
+from tests.cluster.asking import User
 from tests.cluster.charts import story
 from tests.cluster.helpers import EXAMPLES, IMAGES, Namespace, Object, gate_result, new, until
 from tests.cluster.policy import (
+    GATE_IMAGE,
     HARDENED,
     admitted,
     annotated,
@@ -48,8 +52,10 @@ from tools.cluster.settings import BIN, kubeconfig
 
 pytestmark = pytest.mark.timeout(900)
 
+ENTRYPOINT = "/precheck/bin/service-precheck"
 SIDECAR = {"restartPolicy": "Always"}
 OWN_MOUNT = {"name": VOLUME, "mountPath": f"/{VOLUME}"}
+SWITCHED_OFF = (*OFF_WORDS, "False\n", "# db:5432\n\n OFF  # incident 42\n# cache\n")
 # A function that prepares an annotated pod. The policy needs only a copy. It is always installed,
 # so the tests of the Component also show that the policy adds no second gate.
 Prepare = Callable[[Object], Object]
@@ -177,13 +183,27 @@ def test_a_full_quota_and_a_limit_range(own: Namespace, prepare: Prepare) -> Non
     assert own.get("pod", "shop")["status"]["qosClass"] == "Guaranteed"
 
 
-@pytest.mark.parametrize("annotations", [{}, {CONTAINER: "none"}, {WAIT_FOR: "\n # db\n"}])
+@pytest.mark.parametrize(
+    "annotations",
+    [
+        {},
+        {CONTAINER: "none"},
+        {WAIT_FOR: "\n # db\n"},
+        *({WAIT_FOR: text} for text in SWITCHED_OFF),
+    ],
+)
 def test_other_pods_stay_as_they_are(home: Namespace, annotations: Object) -> None:
-    """The policy ignores a pod without targets."""
+    """The policy ignores a pod without targets, and one whose annotation switches the gate off."""
     pod = annotated("")
     pod["metadata"]["annotations"] = annotations
     assert order(admitted(home, pod)) == []
     assert injection.future_gate(msgspec.convert(pod, PodTemplate)) is None
+
+
+@pytest.mark.parametrize("targets", ["off\ndb", "db\n# a\noff", "off:80", "offers", "off#optional"])
+def test_only_a_whole_annotation_switches_the_gate_off(home: Namespace, targets: str) -> None:
+    """Any other text gets a gate."""
+    assert gate_of(home, annotated(targets))
 
 
 def test_other_namespaces_and_why(home: Namespace, namespace: Namespace) -> None:
@@ -248,14 +268,16 @@ def test_the_gate_comes_last(home: Namespace) -> None:
     [
         container("wait", image="registry.example/service-precheck:1"),
         container("wait", command=["/precheck/bin/service-precheck"]),
+        container("wait", image=GATE_IMAGE, command=["/vault/env"], args=[ENTRYPOINT, "db"]),
     ],
-    ids=["image", "command"],
+    ids=["image", "command", "wrapped"],
 )
 def test_a_pod_keeps_its_own_gate(home: Namespace, gate: Object) -> None:
     """The image or the command shows that a pod already has a gate."""
     pod = annotated("db", initContainers=[gate])
     assert order(admitted(home, pod)) == [gate["name"]]
-    assert injection.future_gate(msgspec.convert(pod, PodTemplate)) is None
+    template = injection.without_wrappers(msgspec.convert(pod, PodTemplate))
+    assert injection.future_gate(template) is None
 
 
 def test_a_copy_of_a_pod_does_not_change(home: Namespace) -> None:
@@ -386,12 +408,36 @@ def test_the_component_covers_each_kind(
     assert gate["volumeMounts"] == ([OWN_MOUNT] if label == "first" else [OWN_MOUNT, mount])
 
 
-def test_the_component_without_the_annotation(namespace: Namespace) -> None:
-    """Its gate opens."""
+@pytest.mark.parametrize("annotations", [{}, {WAIT_FOR: "false"}])
+def test_the_component_without_targets(namespace: Namespace, annotations: Object) -> None:
+    """Its gate opens if the annotation is missing, or switches it off."""
     pod = annotated("")
-    pod["metadata"]["annotations"] = {}
+    pod["metadata"]["annotations"] = annotations
     namespace.apply(through_component(pod))
     wait_running(namespace)
+
+
+@contextmanager
+def patching_webhook(
+    namespace: Namespace, folder: Path, patch: list[Object], pod: Object
+) -> Iterator[None]:
+    """Run a webhook that applies a JSON patch to each pod. Wait until it changes this one."""
+    port = free_port()
+    pod["metadata"]["labels"] = {"team": "shop"}
+    before = order(admitted(namespace, pod))
+    with Authority() as authority:
+        certificate = authority.issue("127.0.0.1")
+        words = (webhook.__file__, port, certificate.chain, certificate.key, folder)
+        server = namespace.cluster.inside(sys.executable, *map(str, words), json.dumps(patch))
+        with Daemon(*server), registered(namespace, "mutating", port, authority.file, "pods"):
+
+            def rehearse() -> str:
+                names = "--output=jsonpath={.spec.initContainers[*].name}"
+                words = ("create", "--dry-run=server", names, "--filename=-")
+                return namespace.kubectl(*words, stdin=json.dumps(pod), check=False)
+
+            until(lambda: "Error" not in (now := rehearse()) and now.split() != before, rehearse)
+            yield
 
 
 def test_the_gate_follows_a_webhook(own: Namespace, tmp_path: Path) -> None:
@@ -401,22 +447,52 @@ def test_the_gate_follows_a_webhook(own: Namespace, tmp_path: Path) -> None:
         {"op": "add", "path": "/spec/containers/0/env", "value": container("proxy")["env"]},
         {"op": "add", "path": "/spec/containers/0", "value": container("mesh")},
     ]
-    pod, port = annotated("db"), free_port()
-    pod["metadata"]["labels"] = {"team": "shop"}
-    with Authority() as authority:
-        certificate = authority.issue("127.0.0.1")
-        words = (webhook.__file__, port, certificate.chain, certificate.key, tmp_path)
-        server = own.cluster.inside(sys.executable, *map(str, words), json.dumps(patch))
-        with Daemon(*server), registered(own, "mutating", port, authority.file, "pods"):
-
-            def rehearse() -> str:
-                words = ("create", "--dry-run=server", "--output=json", "--filename=-")
-                return own.kubectl(*words, stdin=json.dumps(pod), check=False)
-
-            until(lambda: '"proxy"' in rehearse(), rehearse)
-            result = admitted(own, pod)
+    pod = annotated("db")
+    with patching_webhook(own, tmp_path, patch, pod):
+        result = admitted(own, pod)
     assert order(result) == ["proxy", "precheck"]
     assert result["spec"]["initContainers"][-1]["env"] == container("proxy")["env"]
+
+
+@both_ways
+def test_a_webhook_wraps_the_gate(own: Namespace, tmp_path: Path, prepare: Prepare) -> None:
+    """It gets no second gate, and opens. `why` and `lint` read it like any other.
+
+    The webhook changes the pod as Bank-Vaults does. Its program replaces a reference to a secret.
+    """
+    mount = {"name": "vault-env", "mountPath": "/vault"}
+    copy = container(
+        "copy", command=["busybox", "cp", "/bin/busybox", "/vault/env"], volumeMounts=[mount]
+    )
+    wrapped_arguments = ["URL=http://cache/ready", ENTRYPOINT, injection.ARGUMENT]
+    changes = {
+        "/spec/initContainers/0/command": ["/vault/env"],
+        "/spec/initContainers/0/args": wrapped_arguments,
+        "/spec/initContainers/0/volumeMounts/-": mount,
+        "/spec/containers/0/volumeMounts/-": mount,
+        "/spec/initContainers/0": copy,
+        "/spec/volumes/-": {"name": "vault-env", "emptyDir": {}},
+    }
+    patch = [{"op": "add", "path": path, "value": value} for path, value in changes.items()]
+    pod = annotated("env(URL)")
+    pod["spec"]["containers"][0]["env"] = [{"name": "URL", "value": "vault:secret/data/shop#url"}]
+    pod = prepare(pod)
+    with patching_webhook(own, tmp_path, patch, pod):
+        own.apply(pod)
+    _, gate = own.get("pod", "shop")["spec"]["initContainers"]
+    assert gate["args"] == wrapped_arguments
+
+    until(lambda: "[name-not-found]" in log(own), own.problems)
+    own.wait_for_status("initContainerStatuses[1].state", "running")
+    answer = why(own)
+    assert "for cache:80" in answer
+    assert f"{OPEN}=" in answer
+    assert "but no gate" not in answer
+    linted = User(own.cluster, kubeconfig("admin")).precheck("lint", "--cluster", "-n", own.name)
+    assert (linted.status, "pod/shop" in linted.stdout) == (0, False), linted
+    own.apply(EXAMPLES / "monitor/cache.yaml")
+    own.kubectl("wait", "pod/shop", "--for=condition=Ready", "--timeout=2m")
+    assert set(own.restarts().values()) == {0}
 
 
 def test_the_policy_does_not_drift(home: Namespace) -> None:

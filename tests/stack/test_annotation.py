@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from service_precheck.arguments import OPEN, WAIT_FOR
+from service_precheck.stack.model.api.injection import ARGUMENT
 from tests.helpers.process import call
 from tests.stack.builders import (
     Json,
@@ -77,3 +78,38 @@ def test_graph_shows_the_wait(tmp_path: Path) -> None:
     output = call("graph", str(tmp_path)).stdout
     assert "waits for db:80" in output
     assert WAIT_FOR in output
+
+
+@pytest.mark.parametrize("word", ["false", "Disabled", "none", "OFF"])
+def test_a_word_switches_the_gate_off(word: str) -> None:
+    """Alone, it is not a host. Beside a target, it is an error."""
+    servers = workload("db"), service("db")
+    assert verdicts(annotated(workload("web"), f"# db:80\n{word}\n"), *servers) == []
+    assert verdicts(annotated(workload("web"), f"db:80\n{word}"), *servers) == ["error target"]
+
+
+@pytest.mark.parametrize(
+    "words",
+    [["/precheck/bin/service-precheck", "db:81"], ["/precheck/bin/service-precheck", ARGUMENT]],
+)
+def test_a_wrapped_gate(words: list[str]) -> None:
+    """`lint` checks the targets of a gate whose command a webhook has moved into `args`."""
+    gate = {"name": "gate", "image": "service-precheck", "command": ["/vault/env"], "args": words}
+    web = with_pod(workload("web"), initContainers=[gate])
+    if ARGUMENT in words:
+        web = annotated(web, "db:81")
+    assert verdicts(web, workload("db"), service("db")) == ["error port"]
+
+
+@pytest.mark.parametrize(
+    ("url", "expected"),
+    [
+        ("vault:secret/data/shop#url", []),
+        ("redis://:${vault:secret/data/shop#password}@db:80", []),
+        ("db:81", ["error port"]),
+    ],
+)
+def test_a_reference_to_vault_is_unknown(url: str, expected: list[str]) -> None:
+    """A webhook replaces it before the gate starts."""
+    web = annotated(with_variables(URL=url), "env(URL)", "app")
+    assert verdicts(web, workload("db"), service("db")) == expected

@@ -5,10 +5,13 @@ tests/cluster/test_policy.py compares each prediction with the result of a real 
 
 from __future__ import annotations
 
+import re
 from posixpath import basename
 
+from msgspec.structs import replace
+
 from service_precheck.arguments import ANNOTATIONS_OPTION, WAIT_FOR
-from service_precheck.targets.grammar import lines
+from service_precheck.targets.grammar import annotation_lines
 
 from .containers import Container
 from .pods import PodTemplate
@@ -24,6 +27,8 @@ COMPONENT_GATE = "precheck-injected"
 # The volume with the annotations, and the only argument of a gate that reads them.
 VOLUME = "precheck-annotations"
 ARGUMENT = f"{ANNOTATIONS_OPTION}=/{VOLUME}"
+# One of our commands, as a webhook writes it after its own.
+_PROGRAM = re.compile(r"(/precheck/bin/)?(service-)?precheck")
 # After a mesh's init container, the pod has no network until the mesh's proxy runs.
 _MESH_INITS = {"istio-init", "linkerd-init"}
 _MESH_PROXIES = {"istio-proxy", "linkerd-proxy"}
@@ -31,7 +36,32 @@ _MESH_PROXIES = {"istio-proxy", "linkerd-proxy"}
 
 def annotated_targets(template: PodTemplate) -> list[tuple[str, str]]:
     """Return the text of each target in the annotation, with its place."""
-    return list(lines(template.metadata.annotations.get(WAIT_FOR, ""), WAIT_FOR))
+    return annotation_lines(template.metadata.annotations.get(WAIT_FOR, ""), WAIT_FOR)
+
+
+def without_wrappers(template: PodTemplate) -> PodTemplate:
+    """Return a template whose gates and monitors have their own commands again.
+
+    A webhook that injects secrets, such as that of Bank-Vaults, replaces a container's command with
+    its own program, and appends the original command.
+    """
+    pod = replace(
+        template.spec,
+        init_containers=tuple(map(_unwrapped, template.spec.init_containers)),
+        containers=tuple(map(_unwrapped, template.spec.containers)),
+    )
+    return replace(template, spec=pod)
+
+
+def _unwrapped(container: Container) -> Container:
+    words = container.words
+    if ARGUMENT in words:
+        return replace(container, command=(), args=tuple(words[words.index(ARGUMENT) :]))
+    if container.image_name in GATES and container.command and basename(words[0]) not in GATES:
+        for index, word in enumerate(words):
+            if _PROGRAM.fullmatch(word):
+                return replace(container, command=(word,), args=tuple(words[index + 1 :]))
+    return container
 
 
 def is_injected(container: Container) -> bool:

@@ -26,6 +26,9 @@ VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
 # The container runtime sets these variables.
 _AUTOMATIC = ("HOME", "HOSTNAME", "PATH")
 
+# The webhook of Bank-Vaults replaces such a reference when the container starts.
+_VAULT_REFERENCE = re.compile(r"(?:^(?:>>)?|\$\{)vault:[\w./-]*[a-z][\w./-]*#")
+
 Values = Mapping[str, Value]
 # The variables that match `url` contain `tcp://IP:PORT`.
 _LINK = re.compile(
@@ -83,7 +86,7 @@ class ResolvedContainer:
     def environment(self) -> Values:
         """The value of each variable that has a value or a source."""
         return {
-            name: self._value_of(variable)
+            name: _unless_reference(self._value_of(variable))
             for name, variable in self.declarations.items()
             if variable.value is not None or variable.value_from
         }
@@ -250,6 +253,11 @@ def as_started(word: str, values: Mapping[str, str]) -> str:
         return value if inserted <= MAX_VARIABLE_LENGTH else use[0]
 
     return "$(".join(VARIABLE.sub(value_of, piece) for piece in word.split("$$("))
+
+
+def _unless_reference(value: Value) -> Value:
+    """Return a value, or Unknown if it only names a secret in Vault."""
+    return Unknown() if _VAULT_REFERENCE.search(revealed(value)) else value
 
 
 def _public(values: Values) -> dict[str, str]:

@@ -10,7 +10,11 @@ from typing import Self
 
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.documents import Document
-from service_precheck.stack.model.api.injection import future_gate, future_position
+from service_precheck.stack.model.api.injection import (
+    future_gate,
+    future_position,
+    without_wrappers,
+)
 from service_precheck.stack.model.api.meta import Labels, Reference
 from service_precheck.stack.model.api.pods import PodSpec, PodTemplate
 from service_precheck.stack.model.api.sources import Source, SourceKind
@@ -58,7 +62,7 @@ class Workload(Object):
         self.spec = self._read(WorkloadSpec, "spec")
         self.traits = self._traits()
         self.status = self._try_to_read(WorkloadStatus, "status")
-        self.template = self._read(PodTemplate, *self.traits.template)
+        self.template = without_wrappers(self._read(PodTemplate, *self.traits.template))
         self.template_owner: Workload = self
 
     def _traits(self) -> WorkloadKind:
