@@ -3,10 +3,12 @@
 from dataclasses import replace
 
 from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, is_job
 from service_precheck.stack.why.logs.quotes import connection_errors, fails_to_connect
 from service_precheck.stack.why.pods.crashes import REASONS_WITHOUT_LOG, CrashedContainer
 from service_precheck.stack.why.pods.pending import PendingPod
+from service_precheck.stack.why.pods.restart_rules import restart_loop
 from service_precheck.stack.why.pods.scheduling import UnscheduledPod
 from service_precheck.stack.why.pods.started import StartedContainer
 from service_precheck.stack.why.producers.operators import ask_owners
@@ -24,6 +26,14 @@ def pod_steps(cluster: Cluster, pod: Pod) -> list[Step]:
         return [PendingPod(cluster, pod).down_as_a_whole()]
     if not pod.node:
         return UnscheduledPod(cluster, pod).steps()
+    steps = _scheduled_steps(cluster, pod)
+    # If a gate waits for a dependency, the restart rule does what it should.
+    if not any(step.target and step.kind is not CauseKind.STARTING for step in steps):
+        return restart_loop(cluster, pod) or steps
+    return steps
+
+
+def _scheduled_steps(cluster: Cluster, pod: Pod) -> list[Step]:
     holding = [container for container in containers_of(pod) if container.holds_back]
     # A pod stays initialized if its init containers run again, as after a restart of its node.
     runs_again = any(item.must_end and (item.running_since or item.ended) for item in holding)
