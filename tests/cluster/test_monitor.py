@@ -9,6 +9,7 @@ from contextlib import contextmanager
 
 import pytest
 
+from tests.cluster.asking import why
 from tests.cluster.helpers import EXAMPLES, Namespace, until
 from tests.helpers.daemon import Daemon
 from tools.cluster.addons import KUBECTL
@@ -101,7 +102,7 @@ def test_shared_outage_takes_no_replica_out_of_service(
 ) -> None:
     """While the shared cache is down, all replicas get requests. Their monitors report the cause.
 
-    The monitor on its own stays reachable, too.
+    The monitor on its own stays reachable, too. `precheck why` reads the monitor of a ready pod.
     """
     with endpoints(story) as history:
         request.getfixturevalue("outage")
@@ -117,6 +118,9 @@ def test_shared_outage_takes_no_replica_out_of_service(
     health = json.loads(story.cluster.kubectl("get", "--raw", page))
     assert health["checks"]["cache"][0]["cause"] == "refused"
     assert set(story.restarts().values()) == {0}
+    answer = why(story, "shop")
+    assert "is ready, but its monitor reports that cache" in json.dumps(answer)
+    assert [cause["objects"] for cause in answer["causes"]] == [["deployment/cache"]], answer
 
 
 @pytest.mark.usefixtures("outage")

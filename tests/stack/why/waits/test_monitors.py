@@ -6,7 +6,7 @@ import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
-from tests.stack.why.asking import Fault, cause_kinds, expect
+from tests.stack.why.asking import UP, Fault, cause_kinds, expect
 from tests.stack.why.situations import ago, condition, waiting_for_api
 
 WEB_FAILS_ITS_PROBE = Fault(CauseKind.PROBE, "deployment/web", "readiness", "/readyz")
@@ -187,3 +187,36 @@ def test_a_startup_probe_that_never_gives_up(attempts: int, kind: CauseKind) -> 
     spec.update(command=["gunicorn"], startupProbe=probe)
     pod["status"]["containerStatuses"][0]["started"] = False
     assert cause_kinds(snapshot, "web") == [kind]
+
+
+def as_ready(snapshot: Snapshot) -> Snapshot:
+    """Let the pod and the Deployment `web` be ready."""
+    pod = snapshot.manifest("Pod", "web")
+    condition(pod, "Ready")["status"] = "True"
+    for status in pod["status"]["containerStatuses"]:
+        status["ready"] = True
+    snapshot.manifest("Deployment", "web")["status"] = snapshot.manifest("Deployment", "api")[
+        "status"
+    ]
+    return snapshot
+
+
+@pytest.mark.parametrize(
+    ("target", "is_cause"),
+    [
+        ("http://api:80/#name=stock", True),
+        ("http://api:80/#name=stock#optional", False),
+        ("auto", False),
+    ],
+)
+def test_a_monitor_that_stays_ready(target: str, is_cause: bool) -> None:
+    """A required server that is down is a cause, although all pods are ready. A guess is not."""
+    snapshot = as_ready(monitoring(REFUSED_LOGIN, target))
+    fault = refused_login("deployment/api deployment/web") if is_cause else UP
+    expect(snapshot, "web", fault, is_ready=True)
+
+
+def test_a_ready_monitor_beside_an_application_that_refuses() -> None:
+    """Without a readiness probe of the application, only the monitor notices that."""
+    snapshot = as_ready(beside_a_monitor(REFUSED_LOCALLY))
+    expect(snapshot, "web", Fault(CauseKind.PORT, "deployment/web", "8000"), is_ready=True)

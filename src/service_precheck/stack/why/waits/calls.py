@@ -6,6 +6,7 @@ from dataclasses import replace
 from service_precheck.catalogue.rows import Category
 from service_precheck.stack.model.needs.edges import Edge, address_edges
 from service_precheck.stack.model.needs.servers import server_of
+from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoService
 from service_precheck.stack.why.answer.steps import Blocker, Step, Subject
@@ -15,15 +16,19 @@ from service_precheck.stack.why.reading.destinations import Unreadable, leads_to
 from service_precheck.stack.why.reading.replies import READY_CLIENTS
 from service_precheck.stack.why.traffic import services
 
-from . import programs
+from . import monitors, programs
 
 
 def steps(cluster: Cluster, workload: Workload, *, is_asked: bool) -> list[Step]:
     """Return what is in the way of the Services that a workload calls.
 
     The address of a Service that is missing or switched off may be unused. It counts only if the
-    question names the workload, or if its log complains.
+    question names the workload, or if its log complains. A monitor has tried its targets, so its
+    log outranks the addresses.
     """
+    pod = _ready_pod(cluster, workload)
+    if pod and (lost := monitors.while_ready(cluster, pod)):
+        return [replace(step, subject=Subject(workload)) for step in lost]
     found = []
     for edge in _edges(cluster, workload):
         if _is_telemetry(cluster, edge):
@@ -41,9 +46,13 @@ def steps(cluster: Cluster, workload: Workload, *, is_asked: bool) -> list[Step]
 
 def ready_logs(cluster: Cluster, workload: Workload) -> Iterator[tuple[LiveContainer, str]]:
     """Yield the main containers of one ready pod, each with the end of its log."""
-    if pod := next(filter(cluster.is_ready, cluster.current_pods(workload)), None):
+    if pod := _ready_pod(cluster, workload):
         for container in main_containers(pod):
             yield container, cluster.requests.log(container, spare=READY_CLIENTS)
+
+
+def _ready_pod(cluster: Cluster, workload: Workload) -> Pod | None:
+    return next(filter(cluster.is_ready, cluster.current_pods(workload)), None)
 
 
 def unread_hosts(cluster: Cluster, workload: Workload) -> Iterator[str]:

@@ -1,5 +1,6 @@
-"""Find out from its log which dependencies keep `precheck monitor` from passing its probe."""
+"""Find out from the log of `precheck monitor` which required dependencies are down."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from service_precheck.core.causes import Cause
@@ -9,9 +10,11 @@ from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.model.containers.gates import read_arguments
 from service_precheck.stack.model.containers.guesses import is_inferred
 from service_precheck.stack.model.names.hosts import LOCAL
+from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step
+from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.waiter import LiveWaiter
 from service_precheck.stack.why.pods import settings
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
@@ -35,6 +38,7 @@ class _Outage:
 
     line: GateLine
     declared: Node | None
+    is_optional: bool
 
     @property
     def node(self) -> Node | None:
@@ -49,10 +53,6 @@ class _Outage:
         return any(target.host in LOCAL for target in leaves(self.node))
 
     @property
-    def is_optional(self) -> bool:
-        return self.declared is not None and self.declared[OPTIONAL]
-
-    @property
     def makes_pod_leave(self) -> bool:
         if self.declared is None:
             return self.is_local
@@ -61,36 +61,69 @@ class _Outage:
 
 def not_ready(cluster: Cluster, container: LiveContainer, log: str) -> list[Step]:
     """Return what keeps a monitor from passing its probe. For another program, this is empty."""
-    if not _is_probed_monitor(container):
+    if not _is_monitor(container) or container.probed_path(ProbeKind.READINESS) != "/readyz":
         return []
     outages = _outages(_lines_that_fail_probe(cluster, container, log), container, cluster.stack)
-    remote = [outage for outage in outages if not outage.is_local]
-    nodes = [outage.declared for outage in remote if outage.declared]
-    lines = [outage.line for outage in remote]
     words = "is not ready, and its monitor reports that {} is down"
-    steps = gates.follow(cluster, container, nodes, lines, words)
+    steps = _remote_steps(cluster, container, outages, words)
     if steps:
         return steps
     # The application may need its dependencies before it answers, so it comes last.
-    for outage in outages:
-        if outage.is_local and isinstance(outage.node, Target) and outage.line.cause:
-            steps += _application(cluster, container, outage.node, outage.line.cause)
+    for target, cause in _local_failures(outages):
+        steps += _application(cluster, container, target, cause)
     return steps
 
 
-def _is_probed_monitor(container: LiveContainer) -> bool:
+def while_ready(cluster: Cluster, pod: Pod) -> list[Step]:
+    """Return the steps to the required dependencies that the monitor of a ready pod has lost."""
+    steps = []
+    for monitor in filter(_is_monitor, containers_of(pod)):
+        log = cluster.requests.log(monitor, spare="monitors")
+        lines = [outage.line for outage in _required_outages(cluster, monitor, log)]
+        outages = _outages(lines, monitor, cluster.stack)
+        words = "is ready, but its monitor reports that {} is down"
+        steps += _remote_steps(cluster, monitor, outages, words)
+        for target, cause in _local_failures(outages):
+            server = container_at(pod, target.port)
+            reason = _unusable(LiveWaiter(cluster, monitor), target, cause, server)
+            name = described(target)
+            steps.append(Step(cluster.subject(pod), words.format(name), reason, target=name))
+    return [replace(step, waits=False) for step in steps]
+
+
+def _remote_steps(
+    cluster: Cluster, monitor: LiveContainer, outages: list[_Outage], words: str
+) -> list[Step]:
+    remote = [outage for outage in outages if not outage.is_local]
+    nodes = [outage.declared for outage in remote if outage.declared]
+    return gates.follow(cluster, monitor, nodes, [outage.line for outage in remote], words)
+
+
+def _local_failures(outages: list[_Outage]) -> Iterator[tuple[Target, Cause]]:
+    for outage in outages:
+        if outage.is_local and isinstance(outage.node, Target) and outage.line.cause:
+            yield outage.node, outage.line.cause
+
+
+def _is_monitor(container: LiveContainer) -> bool:
     match container.spec.words:
-        case [program, "monitor", *_] if program.rpartition("/")[2] == "precheck":
-            return container.probed_path(ProbeKind.READINESS) == "/readyz"
+        case [program, "monitor", *_]:
+            return program.rpartition("/")[2] == "precheck"
         case _:
             return False
 
 
+def _required_outages(cluster: Cluster, monitor: LiveContainer, log: str) -> list[_Outage]:
+    """Return the outages with the options from ConfigMaps. An answer may quote only their lines."""
+    lines = gate_log.read_monitor(log)
+    if not lines:
+        return []
+    outages = _outages(lines, monitor, cluster.with_config_maps(monitor.pod))
+    return [outage for outage in outages if not outage.is_optional]
+
+
 def _lines_that_fail_probe(cluster: Cluster, monitor: LiveContainer, log: str) -> list[GateLine]:
-    # The options may come from a ConfigMap. Only the lines leave this function, because the answer
-    # must not quote its values.
-    outages = _outages(gate_log.read_monitor(log), monitor, cluster.with_config_maps(monitor.pod))
-    required = [outage for outage in outages if not outage.is_optional]
+    required = _required_outages(cluster, monitor, log)
     has_been_ready = monitor.pod.condition("Ready").last_transition_time > monitor.running_since
     if not has_been_ready:
         return [outage.line for outage in required]
@@ -108,7 +141,9 @@ def _outages(lines: list[GateLine], monitor: LiveContainer, stack: Stack) -> lis
     for line in lines:
         fitting = [node for node in (*spec.targets, *spec.partial) if _is_about(line, node)]
         closest = max(fitting, key=lambda node: len(node.name), default=None)
-        outages.append(_Outage(line, closest))
+        # The monitor treats the guesses of `auto` as optional.
+        is_optional = closest[OPTIONAL] if closest else spec.auto is not None
+        outages.append(_Outage(line, closest, is_optional))
     return outages
 
 
