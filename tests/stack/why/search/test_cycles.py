@@ -87,3 +87,11 @@ def test_a_cycle_with_a_timeout(target: str, kind: CauseKind) -> None:
     gate = snapshot.manifest("Pod", "orders")["spec"]["initContainers"][0]
     gate["args"] = [target.format("#timeout=2m#on-timeout=start")]
     expect(snapshot, "shop", Fault(kind, "deployment/orders deployment/payments"))
+
+
+def test_a_wait_for_itself_with_a_timeout() -> None:
+    """It delays every start and protects nothing, so it is a cycle. But the pod will start."""
+    snapshot = Snapshot.of("waits-for-itself")
+    gate = snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]
+    gate["args"] = ["web:80#timeout=3m#on-timeout=start"]
+    assert "never" not in expect(snapshot, "web", Fault(CauseKind.CYCLE, "deployment/web")).text

@@ -114,7 +114,8 @@ def _state(answer: Answer) -> str:
 def _is_certain_deadlock(explanation: Explanation) -> bool:
     if explanation.cause.kind is not CauseKind.CYCLE:
         return False
-    if any(step.kind and step.is_limited for step in explanation.steps):
+    limited = (step for step in explanation.steps if step.is_limited)
+    if any(step.kind or step.to == step.subject for step in limited):
         return False
     # A step with a quote rests on a log, which may mislead.
     return not any(step.quotes for step in explanation.steps)

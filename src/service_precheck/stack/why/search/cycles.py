@@ -80,6 +80,11 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     first = steps[0].subject.resource
     names = first_few(sorted(map(cluster.called, members)))
     if _ends_by_itself(steps):
+        targets = {step.target for step in steps}
+        if len(members) == len(targets) == 1 and isinstance(first, Workload):
+            sentence = f"{names} waits for itself at each start, until a timeout ends this cycle"
+            action = "then remove this wait, or exclude it with auto#ignore=HOST,"
+            return _cycle(cluster, members, sentence, Edit(action, first))
         sentence = f"the dependencies of {names} form a cycle, but #on-timeout=start will break it"
         command = cluster.command(members[0].namespace, "get pods --watch")
         return Diagnosis(CauseKind.STARTING, sentence, members, command)
