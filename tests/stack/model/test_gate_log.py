@@ -124,7 +124,7 @@ def test_the_documented_lines() -> None:
 
     After a long time, only the reminders are left in the log's tail.
     """
-    page = (Path(__file__).parents[4] / "docs/reference/output.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/reference/output.md").read_text()
     lines = page.partition("## Plain lines\n\n```text\n")[2].partition("```")[0].splitlines()
     causes = {line.name: line.cause for line in gate_log.read("\n".join(lines))}
     assert (causes["db.shop.example"], causes["cache"]) == (None, "too-few")

@@ -48,6 +48,7 @@ class Rule(StrEnum):
     ROLLOUT = "rollout"
     SELECTOR = "selector"
     SHELL = "shell"
+    SKIPPED = "skipped"
     TARGET = "target"
     TIMEOUT = "timeout"
 
@@ -70,6 +71,7 @@ DESCRIPTIONS = {
     Rule.ROLLOUT: "A long-running workload waits for a complete rollout.",
     Rule.SELECTOR: "A Service's selector matches no pod.",
     Rule.SHELL: "A container runs a shell in the gate's image, which has none.",
+    Rule.SKIPPED: "A pod in the cluster started without a server, because its gate gave up on it.",
     Rule.TARGET: "A gate has an invalid target or option.",
     Rule.TIMEOUT: "A timeout can make a gate fail in an init container, which causes a back-off.",
 }

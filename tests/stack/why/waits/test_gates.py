@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.causes import Cause
+from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.model.api.injection import ARGUMENT
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.clients.causes import meaning
@@ -187,3 +188,63 @@ def test_a_gate_that_runs_again() -> None:
         if item["type"] == "Initialized":
             item["status"] = "True"
     assert snapshot.answer("web").causes == expected
+
+
+@pytest.mark.parametrize("is_running", [True, False], ids=["running", "back-off"])
+def test_a_gate_that_restarts_for_its_variables(is_running: bool) -> None:
+    """The refused password is the cause, and a note explains the restarts."""
+    line = "postgresql://api:80/shop: wrong password [auth-refused]"
+    snapshot = waiting_for_api(line)
+    (status,) = snapshot.manifest("Pod", "web")["status"]["initContainerStatuses"]
+    end = {"exitCode": ExitStatus.RESTART, "finishedAt": ago(snapshot, 30), "message": line}
+    status.update(restartCount=3, lastState={"terminated": end})
+    if not is_running:
+        status["state"] = {"waiting": {"reason": "CrashLoopBackOff"}}
+    found = expect(snapshot, "web", Fault(CauseKind.DEPENDENCY, "deployment/api deployment/web"))
+    assert "corrected Secret" in found.notes
+    assert "timeout" not in found.text
+
+
+def restarted_by_its_rule(snapshot: Snapshot, name: str, restarts: int) -> Snapshot:
+    """Give a pod the status that a kubelet of 1.36 reports just after RestartAllContainers."""
+    pod = snapshot.manifest("Pod", name)
+    end = {"exitCode": 137, "reason": "RestartingAllContainers"}
+    for status in (*pod["status"]["initContainerStatuses"], *pod["status"]["containerStatuses"]):
+        status.update(restartCount=restarts, ready=False, lastState={"terminated": end})
+    pod["status"]["containerStatuses"][0]["state"] = {"waiting": {"reason": "PodInitializing"}}
+    condition(pod, "Initialized")["status"] = "True"
+    condition(pod, "Ready")["status"] = "False"
+    return snapshot
+
+
+@pytest.mark.parametrize("phase", ["gate runs", "gate has ended", "removed", "application runs"])
+def test_a_loop_of_restart_all_containers(phase: str) -> None:
+    """Each moment of the loop leads to the same cause, which names the rule."""
+    snapshot = restarted_by_its_rule(Snapshot.of("all-is-up"), "shop", 181)
+    status = snapshot.manifest("Pod", "shop")["status"]
+    (gate,), (application,) = status["initContainerStatuses"], status["containerStatuses"]
+    running = {"running": {"startedAt": ago(snapshot, 1)}}
+    if phase == "gate runs":
+        gate["state"] = running
+        with_log(snapshot, "shop", "2026-12-25T03:00:00Z ready: orders:80: yes")
+    elif phase == "removed":
+        gate["state"] = application["state"] = {"waiting": {"reason": "RestartingAllContainers"}}
+    elif phase == "application runs":
+        application["state"] = running
+    found = expect(snapshot, "shop", Fault(CauseKind.CRASH, "deployment/shop", "back-off"))
+    assert "181 times" in found.steps
+    assert "restartPolicyRules" in found.advice
+
+
+def test_one_restart_of_all_containers_is_not_a_loop() -> None:
+    """The pod is only starting again."""
+    snapshot = restarted_by_its_rule(Snapshot.of("all-is-up"), "shop", 1)
+    assert cause_kinds(snapshot, "shop") == [CauseKind.STARTING]
+
+
+def test_a_dependency_outranks_earlier_restarts() -> None:
+    """The rule has sent the pod back to its gate, which now waits for a server."""
+    snapshot = restarted_by_its_rule(waiting_for_api("api:80: no [refused]"), "web", 9)
+    (gate,) = snapshot.manifest("Pod", "web")["status"]["initContainerStatuses"]
+    gate["state"]["running"]["startedAt"] = ago(snapshot, 20)
+    expect(snapshot, "web", API_REFUSES)

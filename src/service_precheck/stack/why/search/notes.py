@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
+from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.inputs.schema_errors import wrong_fields
 from service_precheck.stack.model.api.injection import (
     COMPONENT_GATE,
@@ -12,6 +13,7 @@ from service_precheck.stack.model.api.injection import (
     future_gate,
     is_injected,
 )
+from service_precheck.stack.model.containers.results import incomplete_starts
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import Application
@@ -131,6 +133,32 @@ def unready_resources(cluster: Cluster) -> list[str]:
     if any(reply.error for reply in cluster.requests.custom_resources()):
         found.append("kubectl could not list all custom resources, so some may have failed.")
     return found
+
+
+def skipped_servers(cluster: Cluster, examined: list[Object]) -> list[str]:
+    """Return a sentence about the workloads whose pods have started without a server, if any."""
+    sentences = []
+    for workload in dict.fromkeys(only(Workload, examined)):
+        for latest in incomplete_starts(cluster.current_pods(workload))[:1]:
+            ago = cluster.since(latest.time)
+            sentences.append(f"{latest.pod.name} started {ago} ago without {latest.servers}")
+    return _note("Gates gave up on these servers, which may be back by now", sentences)
+
+
+def restarted_gates(cluster: Cluster, shown: list[Explanation]) -> list[str]:
+    """Return a sentence about the gates that exit to get fresh variables, if any."""
+    resources = (resource for explanation in shown for resource in explanation.resources)
+    names = set()
+    for workload in only(Workload, resources):
+        for pod in cluster.current_pods(workload):
+            gates = (item for item in containers_of(pod) if item.holds_back and item.is_gate)
+            if any(gate.exit_code == ExitStatus.RESTART for gate in gates):
+                names.add(pod.name)
+    title = (
+        "The gates of these pods restart after two minutes with a refused password, so that they "
+        "get a corrected Secret; to skip a back-off of up to 5 min, delete the pods"
+    )
+    return _note(title, sorted(names))
 
 
 def missing_gates(cluster: Cluster, examined: list[Object]) -> list[str]:

@@ -163,6 +163,8 @@ def _answer(cluster: Cluster, findings: _Findings) -> Answer:
         explanations=tuple(explanations),
         notes=(
             *doubts,
+            *notes.skipped_servers(cluster, examined),
+            *notes.restarted_gates(cluster, explanations),
             *notes.missing_gates(cluster, examined),
             *notes.mistyped_fields(examined),
             *notes.about_injected_gates(cluster, explanations),

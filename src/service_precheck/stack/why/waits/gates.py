@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
@@ -100,7 +101,8 @@ def _shows_all_targets(container: LiveContainer) -> bool:
 def _likeness(container: LiveContainer) -> str:
     """Return a text that is the same for gates that have the same targets and permissions."""
     pod = container.pod
-    facts = pod.namespace, pod.account, pod.pod.volumes, container.spec
+    targets = pod.annotations.get(WAIT_FOR)
+    facts = pod.namespace, pod.account, pod.pod.volumes, container.spec, targets
     # The volume with the token has another name in each pod.
     return re.sub(r"kube-api-access-\w+", "", repr(facts))
 
@@ -145,11 +147,8 @@ def ended(cluster: Cluster, container: LiveContainer) -> list[Step]:
     steps = follow(cluster, container, nodes_of(cluster, container), lines)
     if any(step.kind is not CauseKind.STARTING for step in steps):
         return steps
-    advice = (
-        ""
-        if container.exit_code == ExitStatus.FAILED
-        else "to avoid this, remove the gate's timeout"
-    )
+    has_timed_out = container.exit_code not in (ExitStatus.FAILED, ExitStatus.RESTART)
+    advice = "to avoid this, remove the gate's timeout" if has_timed_out else ""
     return [started.back_off(without_values(blocking[0]), advice)]
 
 

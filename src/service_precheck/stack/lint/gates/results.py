@@ -1,0 +1,52 @@
+"""Report the workloads in a cluster whose gates have given up on a server."""
+
+from collections import defaultdict
+from collections.abc import Iterator
+from datetime import UTC, datetime
+
+from service_precheck.core.text import counted
+from service_precheck.stack.lint.findings import Finding, Level, Rule
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.containers.results import IncompleteStart, incomplete_starts
+from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.targets.target import quoted
+
+
+def check_results(stack: Stack) -> Iterator[Finding]:
+    """Yield one warning for each such workload. It describes the latest of these starts."""
+    for reference, pods in _pods_by_workload(stack).items():
+        workload, starts = stack.get(reference), incomplete_starts(pods)
+        if workload is None or not starts:
+            continue
+        latest = starts[0]
+        when = f"{datetime.fromtimestamp(latest.time, UTC):%Y-%m-%d at %H:%M} UTC"
+        problem = f"on {when}, the pod {latest.pod.name} started without {latest.servers}"
+        if len(starts) > 1:
+            problem += f", and {counted(len(starts) - 1, 'other pod')} also skipped a server"
+        yield Finding(Level.WARNING, Rule.SKIPPED, workload, problem, _remedy(latest))
+
+
+def _pods_by_workload(stack: Stack) -> dict[Reference | None, list[Pod]]:
+    """Return the pods that are not being deleted. Those of a CronJob's Jobs belong to it."""
+    parents = {part.reference: part.controller for part in stack.parts}
+    found = defaultdict(list)
+    for pod in (*stack.pods, *stack.parts):
+        if not isinstance(pod, Pod) or pod.metadata.deletion_timestamp:
+            continue
+        owner = parents.get(pod.owner, pod.owner) if pod.owner else None
+        found[owner if stack.get(owner) else pod.reference].append(pod)
+    return found
+
+
+def _remedy(start: IncompleteStart) -> str:
+    settings = dict.fromkeys(name for line in start.skipped for name in line.found_in)
+    ways = []
+    if settings:
+        ways.append("add " + "".join(f"#ignore={quoted(name)}" for name in settings) + " to auto")
+    if not all(line.found_in for line in start.skipped):
+        ways.append("remove the target")
+    return (
+        "the server may be back, but otherwise correct it or its address; "
+        f"if the application does not need it, {', or '.join(ways)}"
+    )

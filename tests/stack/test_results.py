@@ -1,0 +1,121 @@
+"""`why` and `lint` read the results that gates leave in the statuses of pods."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from service_precheck.core.causes import Cause
+from service_precheck.engine.state import ExitStatus, Outcome, State
+from service_precheck.report.termination import TerminationLog
+from service_precheck.stack.lint.findings import Finding, Rule
+from service_precheck.stack.lint.rules import findings
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.containers.gate_log import read_termination_log
+from service_precheck.stack.model.objects.parsing import parse_object
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.start.startup import Startup
+from tests.report import states
+from tests.stack.builders import Json, workload
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.asking import UP, expect
+from tests.stack.why.situations import ago
+
+CACHE = states.leaf(
+    "redis://cache:6379", Cause.REFUSED, "no " * 100, skipped=True, found_in=("REDIS_URL",)
+)
+DATABASE = states.leaf("postgresql://db:5432")
+
+
+def result(folder: Path, *dependencies: State, changes: tuple[State, ...] = ()) -> str:
+    """Return the termination message of a gate that has opened with these states."""
+    file = folder / "message"
+    file.touch()
+    log = TerminationLog(str(file))
+    for state in changes:
+        log.changed(state)
+    log.end(Outcome(ExitStatus.OPEN, 60.0, dependencies))
+    return file.read_text()
+
+
+def test_the_result(tmp_path: Path) -> None:
+    """It has the time, each skipped target, and each target that was not ready at first."""
+    starting = states.leaf(DATABASE.name, Cause.STARTING)
+    changes = (CACHE, starting, states.leaf("api:80"), DATABASE.replace(waited=12.0), CACHE)
+    assert result(tmp_path, CACHE, DATABASE, states.leaf("api:80"), changes=changes) == (
+        "open after 1 min: started without redis://cache:6379\n"
+        "redis://cache:6379: skipped [refused] {found-in=REDIS_URL}\n"
+        "waited 12 s for postgresql://db:5432 (starting)"
+    )
+
+
+def test_ten_wrong_guesses_fit(tmp_path: Path) -> None:
+    """The message has only 1 KiB, so it must not quote the servers."""
+    guesses = [CACHE.replace(name=f"redis://cache-{number}.shop:6379") for number in range(10)]
+    lines = read_termination_log(result(tmp_path, *guesses))
+    assert [line.name for line in lines] == [guess.name for guess in guesses]
+
+
+@pytest.mark.parametrize("skips", [True, False])
+def test_why_mentions_a_skipped_server(tmp_path: Path, skips: bool) -> None:
+    """The pod is up, and the note says when it started."""
+    snapshot = Snapshot.of("all-is-up")
+    (gate,) = snapshot.manifest("Pod", "shop")["status"]["initContainerStatuses"]
+    message = result(tmp_path, CACHE if skips else DATABASE)
+    gate["state"]["terminated"].update(message=message, finishedAt=ago(snapshot, 3 * 3600))
+    notes = expect(snapshot, "shop", UP).notes
+    assert ("started 3 h ago without redis://cache:6379 (refused)" in notes) == skips
+
+
+def pod(
+    name: str, owner: str, message: str, hour: int = 3, image: str = "service-precheck"
+) -> Json:
+    """Return a pod whose init container has ended with a message. `owner` is `KIND/NAME`."""
+    end = {"exitCode": 0, "message": message, "finishedAt": f"2027-01-04T{hour:02}:00:00Z"}
+    return owned({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}}, owner) | {
+        "spec": {"initContainers": [{"name": "gate", "image": image, "args": ["auto"]}]},
+        "status": {"initContainerStatuses": [{"name": "gate", "state": {"terminated": end}}]},
+    }
+
+
+def owned(manifest: Json, owner: str) -> Json:
+    kind, name = owner.split("/")
+    version = "batch/v1" if "Job" in kind else "apps/v1"
+    reference = {"apiVersion": version, "kind": kind, "name": name, "controller": True}
+    manifest["metadata"]["ownerReferences"] = [reference]
+    return manifest
+
+
+def lint(whole: Json, *parts: Json) -> list[Finding]:
+    """Return the findings about skipped servers in a cluster with one workload."""
+    first, *others = (parse_object(Document(item, "shop")) for item in (whole, *parts))
+    found = findings(Startup(Stack([first], parts=others)))
+    return [finding for finding in found if finding.rule is Rule.SKIPPED]
+
+
+def test_lint_reports_a_workload_once(tmp_path: Path) -> None:
+    """It shows the latest start without a server, and the option that drops the guess."""
+    skipped, complete = result(tmp_path, CACHE), result(tmp_path, DATABASE)
+    starts = {"a": (skipped, 1), "b": (skipped, 2), "c": (complete, 3)}
+    pods = (pod(name, "StatefulSet/shop", *start) for name, start in starts.items())
+    (finding,) = lint(workload("shop", kind="StatefulSet"), *pods)
+    assert str(finding.subject) == "statefulset/shop"
+    assert "2027-01-04 at 02:00 UTC, the pod b started without redis://cache" in finding.problem
+    assert "#ignore=REDIS_URL" in finding.remedy
+
+
+def test_lint_blames_the_cron_job(tmp_path: Path) -> None:
+    """Its Jobs come and go. A target that the user has written gets no option of `auto`."""
+    cron_job = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "report"}}
+    job = owned(workload("report-1", kind="Job"), "CronJob/report")
+    message = result(tmp_path, CACHE.replace(found_in=()))
+    (finding,) = lint(cron_job, job, pod("a", "Job/report-1", message))
+    assert str(finding.subject) == "cronjob/report"
+    assert "#ignore" not in finding.remedy
+
+
+def test_other_init_containers_have_no_result() -> None:
+    """Their messages may end with any word in brackets."""
+    other = pod("a", "StatefulSet/shop", "migrated: 3 tables [ok]", image="migrate")
+    assert lint(workload("shop", kind="StatefulSet"), other) == []
