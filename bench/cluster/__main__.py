@@ -18,7 +18,7 @@ from bench.session import Session, parser
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN
 
-from . import airflow, by_hand, migrations, orders, service, start, stories, why
+from . import airflow, by_hand, migrations, orders, rotation, service, start, stories, why
 
 MEASURES: dict[str, Callable[..., Iterator[Row]]] = {
     "start": start.measure,
@@ -30,6 +30,7 @@ MEASURES: dict[str, Callable[..., Iterator[Row]]] = {
     "migrations": migrations.measure,
     "why": why.measure,
     "by-hand": by_hand.measure,
+    "rotation": rotation.measure,
 }
 TITLES = {
     "start": "The start of a pod",
@@ -41,6 +42,7 @@ TITLES = {
     "migrations": "Upgrades with migrations: early starts and blocked pods",
     "why": "Why is a namespace of a hundred workloads not up?",
     "by-hand": "The start of waiting pods after a gate is opened by hand",
+    "rotation": "The start of a pod after its outdated Secret is corrected",
 }
 
 

@@ -10,6 +10,7 @@ from service_precheck.arguments import WAIT_FOR
 from tests.cluster.asking import User
 from tests.cluster.helpers import Cluster, Namespace, Object, exclusively, new, until
 from tests.cluster.policy import installed
+from tests.cluster.rotation import PASSWORD, POSTGRES, PSQL, SERVICES, server
 from tests.cluster.workloads import workload
 from tools.cluster.cloudnative_pg import MINIFLUX, miniflux_archive
 from tools.cluster.images import REGISTRY
@@ -17,13 +18,7 @@ from tools.cluster.settings import kubeconfig
 
 pytestmark = [pytest.mark.timeout(600), pytest.mark.usefixtures("services")]
 
-SERVICES = f"{REGISTRY}/services:1"
-SECRET, PASSWORD = "shop-credentials", "kq7-canary-x2w"
-POSTGRES = """
-initdb --pgdata=/tmp/data --encoding=UTF8 --auth-local=trust --auth-host=scram-sha-256 --no-sync
-echo 'host all all all scram-sha-256' >>/tmp/data/pg_hba.conf
-exec postgres -D /tmp/data -h '*' -k /tmp
-"""
+SECRET = "shop-credentials"
 # PgBouncer knows the password from the start. So only PostgreSQL refuses the login.
 PGBOUNCER = f"""
 echo '"app" "{PASSWORD}"' >/tmp/users
@@ -77,18 +72,6 @@ FEED_READER = {
 }
 
 
-def server(name: str, port: int, script: str) -> list[Object]:
-    """Return the Deployment and the Service of a server that runs as the user `postgres`."""
-    container = {
-        "name": name,
-        "image": SERVICES,
-        "command": ["setpriv", "--reuid=postgres", "sh", "-ec", script],
-        "readinessProbe": {"tcpSocket": {"port": port}, "periodSeconds": 1},
-    }
-    service = new("Service", name, spec={"selector": {"app": name}, "ports": [{"port": port}]})
-    return [workload("Deployment", name, container), service]
-
-
 def application(name: str, container: Object, targets: str) -> Object:
     """Return a Deployment whose annotation requests a gate."""
     deployment = workload("Deployment", name, container)
@@ -135,7 +118,6 @@ def test_applications_wait_for_their_user_and_database(stack: Namespace) -> None
         application("miniflux", FEED_READER, "auto#login"),
         application("control", SHOP, "auto"),
     )
-    psql = ("exec", "deployment/postgres", "--", "psql", "--host=/tmp", "--user=postgres", "-c")
 
     wait_for_cause(stack, "shop", "auth-refused")
     wait_for_cause(stack, "miniflux", "auth-refused")
@@ -144,11 +126,11 @@ def test_applications_wait_for_their_user_and_database(stack: Namespace) -> None
     assert f"secret/{SECRET}" in answer.stdout, answer
     assert PASSWORD not in answer.stdout
 
-    stack.kubectl(*psql, f"CREATE USER app PASSWORD '{PASSWORD}'")
+    stack.kubectl(*PSQL, f"CREATE USER app PASSWORD '{PASSWORD}'")
     wait_for_cause(stack, "shop", "no-such-database")
     wait_for_cause(stack, "miniflux", "no-such-database")
 
-    stack.kubectl(*psql, "CREATE DATABASE shop OWNER app")
+    stack.kubectl(*PSQL, "CREATE DATABASE shop OWNER app")
     for app in ("shop", "miniflux"):
         stack.kubectl("rollout", "status", f"deployment/{app}", "--timeout=120s")
         assert restarts(stack, app) == 0
