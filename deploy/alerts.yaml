@@ -3,6 +3,18 @@
 groups:
   - name: service-precheck-gates
     rules:
+      - alert: GateDelaysPod
+        # By default, auto gives up on a server after three minutes, and the pod starts without it.
+        expr: |
+          max by (namespace, pod) (
+            kube_pod_init_container_status_running{container=~"precheck.*"} == 1
+              unless on (namespace, pod, container) kube_pod_init_container_info{restart_policy="Always"}
+          )
+        for: 1m
+        labels: {severity: info}
+        annotations:
+          summary: A gate has delayed the pod {{ $labels.pod }} for more than a minute.
+          description: Run `precheck why -n {{ $labels.namespace }}`, even if the pod has started.
       - alert: GateBlocksPod
         # The gate waits, cannot start, or has failed.
         expr: |

@@ -21,6 +21,22 @@ tests:
             exp_annotations:
               summary: A gate has blocked the pod a for 10 minutes.
               description: To find the cause, run `precheck why -n shop`.
+  - name: a gate that gives up after three minutes has an alert before that, and a short wait has none
+    interval: 30s
+    input_series:
+      - series: kube_pod_init_container_status_running{namespace="shop", pod="a", container="precheck"}
+        values: 0 1+0x5 0+0x5
+      - series: kube_pod_init_container_status_running{namespace="shop", pod="short", container="precheck"}
+        values: 0 0 0 1 1 0+0x7
+    alert_rule_test:
+      - alertname: GateDelaysPod
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {namespace: shop, pod: a, severity: info}
+            exp_annotations:
+              summary: A gate has delayed the pod a for more than a minute.
+              description: Run `precheck why -n shop`, even if the pod has started.
+      - {alertname: GateDelaysPod, eval_time: 4m, exp_alerts: []}
   - name: other init containers and a monitor's sidecar have none
     interval: 1m
     input_series:
@@ -42,3 +58,4 @@ tests:
         values: 1+0x15
     alert_rule_test:
       - {alertname: GateBlocksPod, eval_time: 15m, exp_alerts: []}
+      - {alertname: GateDelaysPod, eval_time: 15m, exp_alerts: []}
