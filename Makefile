@@ -183,6 +183,7 @@ test-policy: dist/image.stamp
 	$(SERVERS) policy
 	PRECHECK_API_SERVER=1.36 $(PYTEST) tests/policy -m policy $(ARGS)
 	PRECHECK_API_SERVER=1.36 $(PYTEST) tests/cluster/test_policy.py -n 3 -m cluster $(ARGS)
+	PRECHECK_API_SERVER=1.36 $(PYTEST) tests/cluster/test_chart.py -m cluster $(ARGS)
 
 test-operator: dist/image.stamp
 	$(SERVERS) operator

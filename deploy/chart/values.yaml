@@ -10,3 +10,6 @@ namespaces: []
 beta: false
 # With false, new pods get no gate. The policy stays in the cluster, so this needs no pruning.
 enabled: true
+# Before an installation or upgrade, a Job in the release's namespace checks that the image runs.
+# Skip it if it cannot run there, for example because that namespace lacks the pull Secret.
+skipImageCheck: false

@@ -18,6 +18,9 @@ from tests.helpers.guides import blocks
 from tools.cluster.settings import HAS_BETA_POLICY, kubeconfig
 
 GATE_IMAGE = IMAGES["service-precheck"]
+ABSENT_IMAGE = "registry.invalid/service-precheck:1"
+# The Job of the chart's hook.
+IMAGE_CHECK = "service-precheck-image-check"
 HARDENED = {
     "runAsNonRoot": True,
     "runAsUser": 4321,
@@ -111,8 +114,14 @@ def installed(namespace: Namespace, *values: str) -> Iterator[None]:
         namespace.kubectl("delete", "--filename=-", stdin=text)
 
 
-def wait_for_policy(namespace: Namespace, *, is_active: bool) -> None:
-    """Wait until annotated pods get a gate, or until they no longer do."""
+def gate_image(namespace: Namespace) -> str:
+    """Return the image of the gate that a new annotated pod would get, or "" if it gets none."""
     trial = annotated("db")
     trial["metadata"]["name"] = "trial"
-    until(lambda: bool(order(admitted(namespace, trial))) == is_active, "a change of the policy")
+    gates = admitted(namespace, trial)["spec"].get("initContainers")
+    return str(gates[0]["image"]) if gates else ""
+
+
+def wait_for_policy(namespace: Namespace, *, is_active: bool) -> None:
+    """Wait until annotated pods get a gate, or until they no longer do."""
+    until(lambda: bool(gate_image(namespace)) == is_active, "a change of the policy")

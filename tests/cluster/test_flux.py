@@ -16,6 +16,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from image.chart import chart_version
+from service_precheck.core.project import VERSION
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
 from tests.cluster.asking import why, why_as_viewer
 from tests.cluster.charts import story
@@ -33,8 +35,19 @@ from tests.cluster.helpers import (
 from tests.cluster.migrations.deployers import FluxDeployer
 from tests.cluster.migrations.outcomes import assert_safe_releases
 from tests.cluster.outputs import wait_for_output
-from tests.cluster.policy import HARDENED, annotated, labelled, order, repository_of
-from tests.cluster.workloads import RESTRICTED, server, workload
+from tests.cluster.policy import (
+    ABSENT_IMAGE,
+    GATE_IMAGE,
+    HARDENED,
+    IMAGE_CHECK,
+    annotated,
+    gate_image,
+    labelled,
+    order,
+    repository_of,
+    wait_for_policy,
+)
+from tests.cluster.workloads import restrict, server, workload
 from tests.helpers.guides import commands, guide, section
 from tools.cluster.flux import Flux, missing
 from tools.deploy import DEPLOY
@@ -340,14 +353,6 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
     home.kubectl("scale", "deployment/cache", "--replicas=0")
 
 
-def restrict(namespace: Namespace) -> None:
-    """Enforce Pod Security `restricted`, and a quota, for which each container needs limits."""
-    namespace.cluster.kubectl("label", "namespace", namespace.name, RESTRICTED)
-    hard = {"limits.cpu": "1", "limits.memory": "240Mi"}
-    namespace.apply(new("ResourceQuota", "quota", spec={"hard": hard}))
-    until(lambda: bool(namespace.get("resourcequota", "quota")["status"]), namespace.problems)
-
-
 def restricted_pod(*command: str) -> Object:
     """Return an annotated pod that a namespace accepts after `restrict`."""
     pod = annotated("localhost", terminationGracePeriodSeconds=0)
@@ -415,3 +420,34 @@ def test_the_guide_to_helm(
     assert set(namespace.restarts().values()) == {0}
     assert order(namespace.pod("api")) == []
     assert order(namespace.pod("hook")) == in_hook
+
+
+def test_the_chart_of_the_policy(shop: Shop) -> None:
+    """Flux installs it. An image that cannot be pulled fails the upgrade, and the policy stays."""
+    namespace = shop.namespace
+    source = {"kind": "GitRepository", "name": "shop"}
+
+    def release(image: str) -> None:
+        values = {"image": image, "namespaces": [namespace.name]}
+        chart = {"spec": {"chart": "chart", "sourceRef": source}}
+        spec = {"interval": "10m", "chart": chart, "values": values}
+        namespace.apply(new("HelmRelease", "gates", "helm.toolkit.fluxcd.io/v2", spec=spec))
+
+    def status() -> str:
+        return str(namespace.get("helmrelease", "gates").get("status"))
+
+    release(GATE_IMAGE)
+    name = f"{namespace.name}-gates"
+    until(lambda: name in namespace.kubectl("get", "helmcharts", "-o=name"), status)
+    texts = story.files_in(DEPLOY, "chart/**/*.*")
+    # test_chart.py may install the policy at the same time.
+    policy = "chart/templates/policy.yaml"
+    texts[policy] = texts[policy].replace("ame: service-precheck\n", f"ame: {namespace.name}\n")
+    shop.flux.publish(namespace.name, name, chart_version(VERSION), texts, "helmchart")
+    until(lambda: "InstallSucceeded" in status(), status)
+    wait_for_policy(namespace, is_active=True)
+
+    release(ABSENT_IMAGE)
+    until(lambda: "UpgradeFailed" in status(), status, 300)
+    assert IMAGE_CHECK in status()
+    assert gate_image(namespace) == GATE_IMAGE

@@ -40,6 +40,18 @@ def follow_guide(namespace: Namespace, heading: str) -> None:
 RESTRICTED = "pod-security.kubernetes.io/enforce=restricted"
 
 
+def restrict(namespace: Namespace) -> None:
+    """Enforce Pod Security `restricted`, and a quota, for which each container needs limits."""
+    namespace.cluster.kubectl("label", "namespace", namespace.name, RESTRICTED)
+    set_quota(namespace, {"limits.cpu": "1", "limits.memory": "240Mi"})
+
+
+def set_quota(namespace: Namespace, hard: dict[str, str]) -> None:
+    """Create a ResourceQuota, and wait until it has an effect."""
+    namespace.apply(new("ResourceQuota", "quota", spec={"hard": hard}))
+    until(lambda: bool(namespace.get("resourcequota", "quota")["status"]), namespace.problems)
+
+
 def program(name: str, *words: str, inside: Cluster | None = None, fails: bool = False) -> str:
     """Run helm or kustomize, and return its output.
 

@@ -69,6 +69,15 @@ def test_a_cluster_without_the_api(capfd: pytest.CaptureFixture[str]) -> None:
     assert "Component" in capfd.readouterr().err
 
 
+def test_the_hook_pulls_like_a_gate() -> None:
+    """It has the gate's image and pull Secret. `lint` does not take it for a gate."""
+    *_, hook = objects(helm_template("--set=image=a/service-precheck:1,pullSecret=ours"))
+    pod = hook["spec"]["template"]["spec"]
+    assert pod["containers"][0]["image"] == "a/service-precheck:1"
+    assert pod["imagePullSecrets"] == [{"name": "ours"}]
+    assert verdicts(hook) == []
+
+
 def test_names_of_namespaces_stay_text() -> None:
     """YAML would read these names as a boolean and a number."""
     policy, *_ = objects(helm_template("--set-string=namespaces={no,123}"))

@@ -16,8 +16,11 @@ from service_precheck.stack.model.api.injection import COMPONENT_GATE
 from service_precheck.stack.model.start.orders import ARGO_HOOK, WAVE
 from tests.cluster.helpers import Cluster, Namespace, Object, gate_result, new, until
 from tests.cluster.policy import (
+    ABSENT_IMAGE,
     GATE_IMAGE,
+    IMAGE_CHECK,
     annotated,
+    gate_image,
     labelled,
     order,
     repository_of,
@@ -105,6 +108,23 @@ def test_one_application_with_the_policy(namespace: Namespace) -> None:
     shop = application("shop")
     shop["spec"]["sources"] = [shop["spec"].pop("source"), application("policy")["spec"]["source"]]
     assert gate_result(sync(shop, namespace))["exitCode"] == 0
+
+
+def test_an_image_that_cannot_be_pulled(cluster: Cluster, namespace: Namespace) -> None:
+    """The chart's hook fails the sync, and the policy stays."""
+    policy = application("policy")
+    policy["spec"]["destination"]["namespace"] = namespace.name
+    # By default, Argo CD would repeat the hook five times.
+    policy["spec"]["syncPolicy"]["retry"] = {"limit": 0}
+
+    for image, phase in ((GATE_IMAGE, "Succeeded"), (ABSENT_IMAGE, "Failed")):
+        policy["spec"]["source"]["helm"]["valuesObject"]["image"] = image
+        cluster.kubectl("apply", "--filename=-", stdin=json.dumps(policy))
+        reached = f"--for=jsonpath={{.status.operationState.phase}}={phase}"
+        cluster.kubectl("wait", "--filename=argo-cd/policy.yaml", reached, "--timeout=5m")
+        wait_for_policy(namespace, is_active=True)
+    assert IMAGE_CHECK in namespace.kubectl("get", "pods")
+    assert gate_image(namespace) == GATE_IMAGE
 
 
 def test_the_component(namespace: Namespace) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.cluster.helpers import ROOT, Namespace
-from tests.cluster.policy import wait_for_policy
+from tests.cluster.policy import GATE_IMAGE, wait_for_policy
 from tests.helpers.guides import commands, guide, section
 from tools.cluster.settings import BIN, kubeconfig
 from tools.deploy import DEPLOY
@@ -38,7 +38,7 @@ def test_the_chart(namespace: Namespace, program: Path) -> None:
         subprocess.run([*command, *words], cwd=ROOT, check=True)
 
     (install,) = (words for words in commands(guide("kubernetes")) if words[0] == "helm")
-    helm(*install[1:])
+    helm(*install[1:], f"--set=image={GATE_IMAGE}")
     wait_for_policy(namespace, is_active=True)
     helm("upgrade", "service-precheck", "deploy/chart", "--set=enabled=false")
     wait_for_policy(namespace, is_active=False)
