@@ -461,9 +461,7 @@ def test_a_webhook_wraps_the_gate(own: Namespace, tmp_path: Path, prepare: Prepa
     The webhook changes the pod as Bank-Vaults does. Its program replaces a reference to a secret.
     """
     mount = {"name": "vault-env", "mountPath": "/vault"}
-    copy = container(
-        "copy", command=["busybox", "cp", "/bin/busybox", "/vault/env"], volumeMounts=[mount]
-    )
+    copy = container("copy", command=["sh", "-c", "cp /bin/sh /vault/env"], volumeMounts=[mount])
     wrapped_arguments = ["URL=http://cache/ready", ENTRYPOINT, injection.ARGUMENT]
     changes = {
         "/spec/initContainers/0/command": ["/vault/env"],
