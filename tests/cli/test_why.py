@@ -64,7 +64,7 @@ def test_options_reach_kubectl(tmp_path: Path) -> None:
     (cause,) = json.loads(done.stdout)["causes"]
     assert cause["command"].endswith(" -n shop '--context=my staging' --kubeconfig=/k")
     lines = requests.read_text().splitlines()
-    assert {line.partition(" ")[0] for line in lines} == {"api-versions", "get", "logs"}
+    assert {line.partition(" ")[0] for line in lines} == {"api-versions", "config", "get", "logs"}
     assert all(line.endswith(" --context=my staging --kubeconfig=/k") for line in lines)
 
 

@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from service_precheck.stack.inputs.listings import PAGE_SIZE
 from tests.cluster.asking import User
 from tests.cluster.helpers import Namespace, new, until
 from tests.stack.builders import service, with_pod, workload
@@ -55,3 +56,25 @@ def test_lint_of_a_namespace(namespace: Namespace) -> None:
     report = json.loads(user.precheck("lint", "--cluster", "-o", "sarif").stdout)
     assert [result["ruleId"] for result in report["runs"][0]["results"]] == ["cycle"]
     assert not list(namespace.cluster.audit(f"/{namespace.name}/secrets"))
+
+
+def test_a_list_of_two_pages(namespace: Namespace) -> None:
+    """The API server accepts its token, and the objects of both pages count."""
+    # The server sorts by name. So `a` is on the first page, and `z` on the second.
+    sources = [{"configMapRef": {"name": name}} for name in "az"]
+    pods = {"web": {"containers": [{"name": "main", "image": "x", "envFrom": sources}]}}
+    for name in ("web", "api", "shop"):
+        deployment = workload(name, selector={"matchLabels": {"app": name}})
+        deployment = with_pod(deployment, nodeSelector={"no": "node"}, **pods.get(name, {}))
+        namespace.apply(deployment, service(name))
+    namespace.apply(
+        new("ConfigMap", "a", data={"API_URL": "http://api:80"}),
+        *(new("ConfigMap", f"filler-{number}") for number in range(PAGE_SIZE)),
+        new("ConfigMap", "z", data={"SHOP_URL": "http://shop:80"}),
+    )
+    user = User.viewer(namespace, everywhere=False)
+
+    graph = json.loads(user.precheck("graph", "--cluster", "-o", "json").stdout)
+    servers = sorted(server for edge in graph["edges"] for server in edge["to"])
+    assert servers == [f"{namespace.name}/deployment/{name}" for name in ("api", "shop")]
+    assert list(namespace.cluster.audit(f"/{namespace.name}/configmaps?limit={PAGE_SIZE}"))

@@ -70,7 +70,8 @@ class Snapshot:
     the current one. A key that ends with ` --since-time` has the recent lines, if these differ from
     the whole log. `forbidden` contains words such as `logs` or `--namespace=x`. Requests with one
     of these words fail. `discovery` has the output of `api-resources --output=name` and of
-    `api-versions`. Without it, the cluster has every kind.
+    `api-versions`. Without it, the cluster has every kind. `requests` lists those that would reach
+    the cluster.
     """
 
     now: float
@@ -113,6 +114,10 @@ class Snapshot:
 
     def respond(self, words: tuple[str, ...]) -> Printed:
         """Answer as kubectl would."""
+        if words[0] == "config":
+            return Printed(json.dumps(kubeconfig()))
+        if words[0] == "get" and words[1].startswith("--raw="):
+            return self._page(words[1].removeprefix("--raw="))
         self.requests.append(" ".join(words))
         if self.forbidden & set(words):
             return Printed(error=f"Error from server (Forbidden): {words[1]} is forbidden")
@@ -151,6 +156,20 @@ class Snapshot:
         ]
         return Printed(json.dumps({"items": items}), error)
 
+    def _page(self, url: str) -> Printed:
+        """Answer a raw request with one page. It counts as the usual request for that kind."""
+        *folders, plural = url.partition("?")[0].split("/")
+        scope = f"--namespace={folders[-1]}" if "namespaces" in folders else "--all-namespaces"
+        listed = self.respond(("get", plural, scope))
+        if listed.error:
+            return listed
+        items = json.loads(listed.output)["items"]
+        page = {"metadata": {}, "items": items}
+        for item in items:
+            page["apiVersion"] = item.pop("apiVersion", "v1")
+            page["kind"] = f"{item.pop('kind')}List"
+        return Printed(json.dumps(page))
+
     def _lacks_kind(self, word: str) -> bool:
         kind, _, group = word.partition(".")
         if not group or not self.discovery:
@@ -186,6 +205,14 @@ class Snapshot:
 
         found: Json = json.loads("".join(show.as_json(self.answer(question))))
         return found
+
+
+def kubeconfig(server: str = "https://cluster.example", namespace: str = HOME) -> Json:
+    """Return the output of `kubectl config view --minify`."""
+    return {
+        "clusters": [{"name": "test", "cluster": {"server": server}}],
+        "contexts": [{"name": "test", "context": {"cluster": "test", "namespace": namespace}}],
+    }
 
 
 def install_kubectl(folder: Path, stack: str) -> Path:

@@ -11,7 +11,8 @@ from service_precheck.arguments import Arguments
 from service_precheck.core.errors import Masked, invalid
 from service_precheck.core.project import documentation
 from service_precheck.core.text import escaped
-from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
+from service_precheck.stack.inputs.cluster import read_cluster
+from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.inputs.manifests import Inputs, read_stacks
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.objects.stack import Stack
@@ -70,9 +71,14 @@ def _from_cluster(program: str, parsed: Arguments, more_kinds: Sequence[str]) ->
     if parsed.operands:
         problem, remedy = "the input is either files or a cluster", "remove the path or the option"
         raise invalid(problem, remedy, parsed.operands[0][1])
-    names = ("all-namespaces", "context", "kubeconfig", "namespace")
-    flags = (f"--{name}={parsed.options[name]}" for name in names if parsed.options[name])
-    stack, unread = read_cluster(Kubectl(tuple(flags)), more_kinds)
+    options = parsed.options
+    flags = (f"--{name}={options[name]}" for name in ("context", "kubeconfig") if options[name])
+    stack, unread = read_cluster(
+        Kubectl(tuple(flags)),
+        options["namespace"] or "",
+        more_kinds,
+        all_namespaces=options["all-namespaces"],
+    )
     for kind in unread:
         print_error(f"{program}: cannot read {kind}, so the result may be incomplete\n")
     if not stack.workloads and not stack.releases:

@@ -6,5 +6,6 @@
 | `environments` | which files form one stack |
 | `files`, `documents` | which files a folder has, and which documents a file contains |
 | `skipped_inputs`, `schema_errors` | what could not be read, and which fields have the wrong type |
-| `kubectl` | which objects a cluster has, and how to ask it |
+| `cluster` | `read_cluster(kubectl)`: the stack in a cluster |
+| `listings`, `kubectl` | how to list objects in pages, and how to run kubectl |
 """

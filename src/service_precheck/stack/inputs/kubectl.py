@@ -6,32 +6,19 @@ import json
 import os
 import shutil
 import subprocess
-from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import chain
 
-from service_precheck.core.errors import invalid
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import parts
 from service_precheck.stack.model.api.documents import Document
-from service_precheck.stack.model.objects.base import RELEASES, Object
+from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.parsing import parse_object
-from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.stack.model.objects.workload_kinds import WORKLOAD_KINDS, workload_kind
-from service_precheck.stack.model.objects.workloads import Workload
 
 # A login may need a browser, so requests for objects get a long time. A node that is down never
 # returns a log.
-TIMEOUT_SECONDS = {"api-resources": 60, "api-versions": 60, "get": 60, "logs": 5}
-_LISTED = [kind for kind in WORKLOAD_KINDS if not kind.is_part]
-_REQUIRED = ",".join((*(kind.resource for kind in _LISTED if not kind.is_custom), "services"))
-_OPTIONAL = (
-    "configmaps",
-    *(kind.resource for kind in _LISTED if kind.is_custom),
-    *(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items()),
-)
+TIMEOUT_SECONDS = {"api-resources": 60, "api-versions": 60, "config": 60, "get": 60, "logs": 5}
 
 
 @dataclass(frozen=True)
@@ -43,6 +30,7 @@ class Reply:
 
     output: str = ""
     error: str = ""
+    has_timed_out: bool = False
 
     @property
     def is_forbidden(self) -> bool:
@@ -64,6 +52,21 @@ class Reply:
         except ValueError:
             return []
         return [parse_object(Document(manifest)) for manifest in manifests]
+
+    def failure(self, kinds: str) -> UsageError:
+        """Return the error for a command that cannot continue without these kinds."""
+        problem = f"kubectl failed: {without_values(self.error)}"
+        if self.has_timed_out:
+            problem = f"a request for {kinds} timed out: {self.error}"
+            remedy = "check that the API server responds, and that kubectl gets enough CPU time"
+        elif self.is_forbidden:
+            remedy = "check that you have the role view"
+        elif "(Expired)" in self.error:
+            problem = f"the list of {kinds} expired before kubectl had read all of its pages"
+            remedy = "try again, or give kubectl more CPU time"
+        else:
+            remedy = f"check that kubectl get {kinds} works"
+        return invalid(problem, remedy)
 
 
 @dataclass(frozen=True)
@@ -87,7 +90,7 @@ class Kubectl:
                 check=False,
             )
         except subprocess.TimeoutExpired:
-            return Reply(error=f"no answer within {timeout} s")
+            return Reply(error=f"no answer within {timeout} s", has_timed_out=True)
         except OSError as error:
             raise invalid(f"cannot run kubectl: {error.strerror}") from None
         if done.returncode == 0 and words[0] == "get" and not done.stdout.startswith("{"):
@@ -106,27 +109,3 @@ def _find_kubectl() -> str:
             if path := shutil.which(os.path.join(folder, name)):
                 return path
     raise invalid("cannot find kubectl", "install it, and put it on the PATH")
-
-
-def _is_part_of_workload(resource: Object) -> bool:
-    """A Deployment stands for its pods, and a CronJob for its jobs."""
-    return isinstance(resource, Workload) and any(map(workload_kind, resource.owners))
-
-
-def read_cluster(kubectl: Kubectl, more_kinds: Sequence[str] = ()) -> tuple[Stack, list[str]]:
-    """Return the stack without Secrets, and the kinds that are unreadable. Raises UsageError."""
-    optional_kinds = (*_OPTIONAL, *more_kinds)
-    with ThreadPoolExecutor() as pool:
-        requests = (("get", kinds, "--output=json") for kinds in (_REQUIRED, *optional_kinds))
-        required, *optional = replies = list(pool.map(kubectl.run, requests))
-    if required.error:
-        problem = f"kubectl failed: {without_values(required.error)}"
-        remedy = "check that kubectl get pods works, and that you have the role view"
-        raise invalid(problem, remedy)
-    objects = list(chain.from_iterable(reply.objects for reply in replies))
-    failed = zip(optional_kinds, optional, strict=True)
-    unread = [kind for kind, reply in failed if reply.error and not reply.lacks_kind]
-    whole = (resource for resource in objects if not _is_part_of_workload(resource))
-    owned = filter(_is_part_of_workload, objects)
-    # We do not ask for the objects of operators, which may still create something.
-    return Stack(whole, has_unseen_parts=True, parts=owned), unread

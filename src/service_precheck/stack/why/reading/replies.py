@@ -12,9 +12,10 @@ from itertools import islice
 
 from service_precheck.kubernetes.kinds import split_kind
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
+from service_precheck.stack.inputs.listings import Lister, Listing
 
-# The arguments of kubectl.
-Request = tuple[str, ...]
+# A list of objects, or the arguments of another command of kubectl.
+Request = Listing | tuple[str, ...]
 
 AT_ONCE = 8
 # Each log costs a run of kubectl. Of the logs that the search can do without, it reads at most this
@@ -28,11 +29,9 @@ API_RESOURCES = ("api-resources", "--namespaced", "--verbs=list", "--output=name
 _NO_SUCH_GROUP = Reply(error="the server doesn't have a resource type in this group")
 
 
-def listing(kinds: str, namespace: str, *options: str) -> Request:
+def listing(kinds: str, namespace: str, *options: str) -> Listing:
     """Return the request for some kinds. Without a namespace, kubectl uses that of its context."""
-    if namespace:
-        options = (f"--namespace={namespace}", *options)
-    return "get", kinds, *options, "--output=json"
+    return Listing(kinds, namespace, options)
 
 
 class Replies:
@@ -41,6 +40,7 @@ class Replies:
     def __init__(self, kubectl: Kubectl) -> None:
         self.known: dict[Request, Reply] = {}
         self._kubectl = kubectl
+        self._lister = Lister(kubectl)
         self._wanted: dict[Request, None] = {}
         self._spare = defaultdict[str, dict[Request, None]](dict)
 
@@ -56,11 +56,10 @@ class Replies:
 
     def _lacks_group(self, request: Request) -> bool:
         """Return True if a request must fail. kubectl would first repeat its whole discovery."""
-        verb, kinds, *_ = request
         versions = self.known.get(API_VERSIONS, LATER).output.split()
-        if verb != "get" or "," in kinds or not versions:
+        if not isinstance(request, Listing) or "," in request.kinds or not versions:
             return False
-        _, _, group = split_kind(kinds)
+        _, _, group = split_kind(request.kinds)
         # kubectl also accepts the start of a group.
         return not any(version.startswith(group) for version in versions)
 
@@ -81,4 +80,9 @@ class Replies:
     def run(self, requests: Sequence[Request]) -> None:
         """Make some requests now, several at a time."""
         with ThreadPoolExecutor(AT_ONCE) as pool:
-            self.known.update(zip(requests, pool.map(self._kubectl.run, requests), strict=True))
+            self.known.update(zip(requests, pool.map(self._send, requests), strict=True))
+
+    def _send(self, request: Request) -> Reply:
+        if isinstance(request, Listing):
+            return self._lister.get(request)
+        return self._kubectl.run(request)

@@ -8,11 +8,10 @@ import re
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 
-from service_precheck.core.errors import invalid
 from service_precheck.core.text import counted
 from service_precheck.kubernetes.kinds import built_in, is_namespace
-from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
+from service_precheck.stack.inputs.listings import ALL_NAMESPACES, Listing
 from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.objects.base import RELEASES, Object
 from service_precheck.stack.model.objects.parsing import BUILT_IN_GROUP
@@ -39,8 +38,8 @@ _CONTROLLERS = [
     for kind in LISTED_WORKLOADS
     if not kind.is_custom and kind.lifetime is not Lifetime.POD
 ]
-# kubectl spends most of its time on printing objects, and half of that on pods. So two of them
-# share the work.
+# Pods are the most numerous, and only a request for a single kind arrives in pages. The other kinds
+# share one run of kubectl, because each run may have to log in.
 KINDS = ("pods", ",".join((*_CONTROLLERS, "services", "persistentvolumeclaims")))
 # Each of these has its own request, which may fail. Its pods are then workloads of their own.
 CUSTOM_KINDS = tuple(kind.resource for kind in LISTED_WORKLOADS if kind.is_custom)
@@ -83,12 +82,10 @@ class Requests:
     def _read_first(self, namespace: str) -> None:
         requests = [listing(kinds, namespace) for kinds in _FIRST]
         self._replies.run([*requests, API_VERSIONS])
-        for request in _basics(namespace):
-            error = self._replies.known[request].error
-            if error:
-                problem = f"kubectl failed: {without_values(error)}"
-                remedy = "check that kubectl get pods works, and that you have the role view"
-                raise invalid(problem, remedy)
+        for kinds in KINDS:
+            reply = self._replies.known[listing(kinds, namespace)]
+            if reply.error:
+                raise reply.failure(kinds)
 
     def _adopt_default_namespace(self) -> None:
         """Take `home` from the first replies, and file them under that name."""
@@ -191,7 +188,7 @@ class Requests:
 
     def everywhere(self, kind: str, fallback: Iterable[str]) -> list[Object]:
         """Return the objects of a kind in all namespaces, or else in the `fallback` namespaces."""
-        reply = self._replies.ask(listing(kind, "", "--all-namespaces"))
+        reply = self._replies.ask(listing(kind, "", ALL_NAMESPACES))
         if reply is LATER or reply.lacks_kind or not reply.error:
             return reply.objects
         found = []
@@ -277,7 +274,8 @@ class Requests:
 
     def _failures(self, word: str) -> Iterator[Reply]:
         for request, reply in self._replies.known.items():
-            if word not in request[:2] or not reply.error or reply.lacks_kind:
+            subject = request.kinds if isinstance(request, Listing) else request[0]
+            if subject != word or not reply.error or reply.lacks_kind:
                 continue
             # The kubelet rejects a request for the log of a container that is just being replaced.
             if "BadRequest" not in reply.error:
