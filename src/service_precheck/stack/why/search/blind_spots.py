@@ -5,8 +5,9 @@ The role `view` does not cover most operators, so their objects get only a note.
 """
 
 from collections.abc import Iterable, Iterator
-from typing import NamedTuple
+from dataclasses import astuple
 
+from service_precheck.stack.inputs.listings import ALL_NAMESPACES, Listing
 from service_precheck.stack.model.api.meta import Reference, plural
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
@@ -23,15 +24,9 @@ from service_precheck.stack.why.reading.requests import APPLICATIONS, KINDS
 from .question import Topic
 
 
-class _Listing(NamedTuple):
-    kinds: str
-    namespace: str
-    options: tuple[str, ...] = ()
-
-
 def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[BlindSpot]:
     """Return the lists that may hide a fault of the topic, or of the examined objects."""
-    needed: list[_Listing] = []
+    needed: list[Listing] = []
     if isinstance(topic, Release):
         tree = cluster.releases.tree(topic)
         references = {release.reference for release in tree}
@@ -42,25 +37,25 @@ def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[
         for release in tree:
             needed += _below(cluster, release)
     elif isinstance(topic, list | Service):
-        needed.append(_Listing("ingresses", cluster.home))
+        needed.append(Listing("ingresses", cluster.home))
     for resource in examined:
         needed += _needed_for(cluster, resource)
     return [
         BlindSpot(kinds, namespace, cluster.command(namespace, " ".join(("get", kinds, *options))))
-        for kinds, namespace, options in dict.fromkeys(needed)
+        for kinds, namespace, options in map(astuple, dict.fromkeys(needed))
         if cluster.requests.is_unreadable(kinds, namespace, *options)
     ]
 
 
-def _below(cluster: Cluster, release: Release) -> Iterator[_Listing]:
+def _below(cluster: Cluster, release: Release) -> Iterator[Listing]:
     """Yield the kinds and namespaces of the workloads and releases that a release applies."""
     for namespace in sorted(releases.destinations(release)):
         for kinds in KINDS:
-            yield _Listing(kinds, namespace)
+            yield Listing(kinds, namespace)
     yield from _not_found(cluster, releases.children(release))
 
 
-def _needed_for(cluster: Cluster, resource: Object) -> Iterator[_Listing]:
+def _needed_for(cluster: Cluster, resource: Object) -> Iterator[Listing]:
     """Yield the kinds and namespaces of the objects that can show a fault of this one."""
     if isinstance(resource, Release):
         yield from _not_found(cluster, cluster.releases.sources(resource))
@@ -71,26 +66,26 @@ def _needed_for(cluster: Cluster, resource: Object) -> Iterator[_Listing]:
     if tracker and not any(cluster.producers.gitops_objects(resource)):
         yield _applications(cluster, tracker.namespace)
     if isinstance(resource, Workload) and resource.uses_config_maps:
-        yield _Listing("configmaps", resource.namespace)
+        yield Listing("configmaps", resource.namespace)
     if kind := custom_owner_kind(resource):
-        yield _Listing(kind.resource, resource.namespace)
+        yield Listing(kind.resource, resource.namespace)
     # The role `view` does not cover classes. But an address shows that the class has a controller.
     if (
         isinstance(resource, Ingress)
         and resource.spec.ingress_class_name
         and not resource.has_address
     ):
-        yield _Listing("ingressclasses", "")
+        yield Listing("ingressclasses", "")
 
 
-def _not_found(cluster: Cluster, references: Iterable[Reference]) -> Iterator[_Listing]:
+def _not_found(cluster: Cluster, references: Iterable[Reference]) -> Iterator[Listing]:
     for reference in references:
         if not cluster.releases.find(reference):
-            yield _Listing(plural(reference.full_kind), reference.namespace)
+            yield Listing(plural(reference.full_kind), reference.namespace)
 
 
-def _applications(cluster: Cluster, likely_namespace: str) -> _Listing:
+def _applications(cluster: Cluster, likely_namespace: str) -> Listing:
     """Return where an unknown Application may be. Argo CD can run in any namespace."""
     if cluster.requests.is_unreadable(APPLICATIONS, likely_namespace):
-        return _Listing(APPLICATIONS, likely_namespace)
-    return _Listing(APPLICATIONS, "", ("--all-namespaces",))
+        return Listing(APPLICATIONS, likely_namespace)
+    return Listing(APPLICATIONS, "", (ALL_NAMESPACES,))
