@@ -18,7 +18,7 @@ from bench.session import Session, parser
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN
 
-from . import airflow, by_hand, migrations, orders, service, start, stories, why
+from . import airflow, by_hand, large, migrations, orders, service, start, stories, why
 
 MEASURES: dict[str, Callable[..., Iterator[Row]]] = {
     "start": start.measure,
@@ -29,6 +29,7 @@ MEASURES: dict[str, Callable[..., Iterator[Row]]] = {
     "airflow": airflow.measure,
     "migrations": migrations.measure,
     "why": why.measure,
+    "large": large.measure,
     "by-hand": by_hand.measure,
 }
 TITLES = {
@@ -40,6 +41,7 @@ TITLES = {
     "airflow": "Apache Airflow: our gates, and the init containers of its chart",
     "migrations": "Upgrades with migrations: early starts and blocked pods",
     "why": "Why is a namespace of a hundred workloads not up?",
+    "large": "lint, graph and why in a simulated cluster of 5,000 pods",
     "by-hand": "The start of waiting pods after a gate is opened by hand",
 }
 
