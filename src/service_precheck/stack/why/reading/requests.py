@@ -38,9 +38,11 @@ _CONTROLLERS = [
     for kind in LISTED_WORKLOADS
     if not kind.is_custom and kind.lifetime is not Lifetime.POD
 ]
-# Pods are the most numerous, and only a request for a single kind arrives in pages. The other kinds
-# share one run of kubectl, because each run may have to log in.
-KINDS = ("pods", ",".join((*_CONTROLLERS, "services", "persistentvolumeclaims")))
+# Only a request for a single kind arrives in pages, so each of the largest lists has its own. The
+# other kinds share one run of kubectl, because each run may have to log in.
+_LARGE = ("pods", "deployments")
+_SMALL = [kind for kind in _CONTROLLERS if kind not in _LARGE]
+KINDS = (*_LARGE, ",".join((*_SMALL, "services", "persistentvolumeclaims")))
 # Each of these has its own request, which may fail. Its pods are then workloads of their own.
 CUSTOM_KINDS = tuple(kind.resource for kind in LISTED_WORKLOADS if kind.is_custom)
 FLUX_KINDS = tuple(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items())
