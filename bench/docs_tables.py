@@ -350,6 +350,16 @@ def operator(samples: Samples) -> str:
     return table(("", "the annotation", WAIT4X, "no gate"), lines)
 
 
+def large_cluster(samples: Samples) -> str:
+    """Return the memory and the CPU time of each command, and their ratios to those of kubectl."""
+    lines = []
+    for row in samples.below("large/"):
+        ours, kubectl = row.samples
+        figures = (number(row.figure(name)) for name in (ours, kubectl))
+        lines.append((row.label, *figures, f"{row.ratio(ours, kubectl):.2f}"))
+    return table(("", GATE, "`kubectl get -o json`", "ratio"), lines)
+
+
 def spread(values: list[float]) -> str:
     """Return the range of whole numbers, such as "2 to 5", or one number if all are equal."""
     return " to ".join(dict.fromkeys(f"{value:.0f}" for value in (min(values), max(values))))
@@ -390,6 +400,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "edges": edges,
     "auto": late_servers,
     "operator": operator,
+    "large": large_cluster,
 }
 
 
