@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 import pytest
 
@@ -29,7 +29,9 @@ def own(namespace: Namespace) -> Iterator[Namespace]:
         yield namespace
 
 
-def application(name: str, targets: str, replicas: int = 1, **variables: str) -> Object:
+def application(
+    name: str, targets: str, variables: Mapping[str, str] = {}, replicas: int = 1
+) -> Object:
     """Return a Deployment that listens on port 8000, and needs none of its variables."""
     env = [{"name": key, "value": value} for key, value in variables.items()]
     deployment = workload("Deployment", name, server(env=env), replicas=replicas)
@@ -60,7 +62,7 @@ def test_add_gates_safely(own: Namespace) -> None:
     """
     (trial,) = set(re.findall(r"auto#timeout=\w+", RUNBOOK))
     unused = {"REDIS_URL": "redis://old-cache:6379"}
-    own.apply(application("shop", trial, 2, **unused), application("no-gate", "", **unused))
+    own.apply(application("shop", trial, unused, replicas=2), application("no-gate", "", unused))
     own.wait_ready()
     (finding,) = skipped(own)
     assert finding["object"] == "deployment/shop"
@@ -68,7 +70,7 @@ def test_add_gates_safely(own: Namespace) -> None:
     assert re.search(r"shop-\S+ started .+ ago without redis://old-cache:6379", why(own))
 
     (option,) = re.findall(r"#ignore=\w+", finding["right"])
-    own.apply(application("shop", f"auto{option}", 2, **unused))
+    own.apply(application("shop", f"auto{option}", unused, replicas=2))
     own.wait_ready()
     until(lambda: not skipped(own), own.problems)
     assert "old-cache" not in why(own)
@@ -105,7 +107,7 @@ def test_similar_workloads_keep_their_own_targets(own: Namespace) -> None:
 
 def test_a_database_that_waits_for_itself(own: Namespace) -> None:
     """`auto` finds its own Service. `why` reports a cycle, although a timeout will end it."""
-    own.apply(application("db", "auto", DB_HOST="db", DB_PORT="5432"), service("db", 5432))
+    own.apply(application("db", "auto", {"DB_HOST": "db", "DB_PORT": "5432"}), service("db", 5432))
     logs = ("logs", "deployment/db", "--container=precheck")
     until(lambda: "[refused]" in own.kubectl(*logs, check=False), own.problems)
     own.wait_for_running_gate()

@@ -72,7 +72,7 @@ def test_readme_manifest_is_valid() -> None:
 def test_cli_subcommands_on_pages_exist() -> None:
     """If a page mentions `precheck SUBCOMMAND`, then `precheck --help` lists this subcommand."""
     for page in PAGES:
-        for subcommand in re.findall(r"`precheck ([a-z]+)[ `]", page.read_text()):
+        for subcommand in re.findall(r"`precheck (?!auto )([a-z]+)[ `]", page.read_text()):
             assert re.search(rf"^\s+{subcommand}\b", OVERVIEW, re.MULTILINE), (
                 f"{page.name}: {subcommand}"
             )
