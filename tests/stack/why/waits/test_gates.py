@@ -236,9 +236,11 @@ def test_a_loop_of_restart_all_containers(phase: str) -> None:
     assert "restartPolicyRules" in found.advice
 
 
-def test_one_restart_of_all_containers_is_not_a_loop() -> None:
+@pytest.mark.parametrize(("restarts", "days"), [(1, 0.1), (9, 90)])
+def test_rare_restarts_of_all_containers_are_not_a_loop(restarts: int, days: float) -> None:
     """The pod is only starting again."""
-    snapshot = restarted_by_its_rule(Snapshot.of("all-is-up"), "shop", 1)
+    snapshot = restarted_by_its_rule(Snapshot.of("all-is-up"), "shop", restarts)
+    snapshot.manifest("Pod", "shop")["metadata"]["creationTimestamp"] = ago(snapshot, days * 86400)
     assert cause_kinds(snapshot, "shop") == [CauseKind.STARTING]
 
 

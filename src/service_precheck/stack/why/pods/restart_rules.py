@@ -17,8 +17,10 @@ from service_precheck.stack.why.reading.containers import (
 )
 
 REASON = "RestartingAllContainers"
-# Each outage of a dependency causes one restart, so a few are normal.
+# Each outage of a dependency causes one restart, so a few are normal. A loop has at least this
+# many, and one more for each day of the pod's age.
 MIN_RESTARTS = 5
+DAY_SECONDS = 86400
 # If a container has run for this many seconds, the pod is not in a fast loop now.
 MAX_RUN_SECONDS = 60
 
@@ -27,9 +29,10 @@ def restart_loop(cluster: Cluster, pod: Pod) -> list[Step]:
     """Return the step for a pod in such a loop, and none for another pod."""
     restarted = [item for item in main_containers(pod) if item.end.reason == REASON]
     restarts = max((item.restarts for item in restarted), default=0)
-    if restarts < MIN_RESTARTS or not all(
-        _is_starting(cluster, item) for item in containers_of(pod)
-    ):
+    days = (cluster.now - pod.metadata.creation_timestamp) // DAY_SECONDS
+    if restarts < MIN_RESTARTS + max(days, 0):
+        return []
+    if not all(_is_starting(cluster, item) for item in containers_of(pod)):
         return []
     workload = cluster.stack.owner(pod)
     name = cluster.called(pod.owner or pod)
