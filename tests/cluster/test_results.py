@@ -85,7 +85,7 @@ def test_the_result_shows_the_wait(own: Namespace) -> None:
     own.wait_ready()
     first, wait = gate_result(own.pod("shop"))["message"].splitlines()
     assert re.fullmatch(r"open after .+ s: both dependencies are ready", first)
-    assert re.fullmatch(r"waited .+ s for api:80 \([a-z-]+\)", wait)
+    assert re.fullmatch(r"waited .+ s for api:80, last cause: [a-z-]+", wait)
 
 
 def test_similar_workloads_keep_their_own_targets(own: Namespace) -> None:

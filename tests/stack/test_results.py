@@ -46,7 +46,7 @@ def test_the_result(tmp_path: Path) -> None:
     assert result(tmp_path, CACHE, DATABASE, states.leaf("api:80"), changes=changes) == (
         "open after 1 min: started without redis://cache:6379\n"
         "redis://cache:6379: skipped [refused] {found-in=REDIS_URL}\n"
-        "waited 12 s for postgresql://db:5432 (starting)"
+        "waited 12 s for postgresql://db:5432, last cause: starting"
     )
 
 
@@ -55,6 +55,14 @@ def test_ten_wrong_guesses_fit(tmp_path: Path) -> None:
     guesses = [CACHE.replace(name=f"redis://cache-{number}.shop:6379") for number in range(10)]
     lines = read_termination_log(result(tmp_path, *guesses))
     assert [line.name for line in lines] == [guess.name for guess in guesses]
+
+
+def test_a_wait_never_reads_as_a_skip(tmp_path: Path) -> None:
+    """A display name may end like a cause."""
+    waiting = states.leaf("db [primary]", Cause.REFUSED)
+    message = result(tmp_path, DATABASE, changes=(waiting, states.leaf(waiting.name)))
+    assert "waited" in message
+    assert read_termination_log(message) == []
 
 
 @pytest.mark.parametrize("skips", [True, False])

@@ -8,7 +8,7 @@ A gate that opens leaves its result there, which `why` and `lint` read without t
 
     open after 1 min: started without redis://cache:6379
     redis://cache:6379: skipped [name-not-found] {found-in=REDIS_URL}
-    waited 12 s for postgresql://db:5432 (starting)
+    waited 12 s for postgresql://db:5432, last cause: starting
 
 These lines do not quote the servers, so that many of them fit.
 """
@@ -73,7 +73,8 @@ class TerminationLog:
         if state.cause:
             self._causes[state.name] = state.cause
         elif state.ready and (cause := self._causes.get(state.name)):
-            self._waits[state.name] = f"waited {seconds(state.waited)} for {name(state)} ({cause})"
+            wait = f"waited {seconds(state.waited)} for {name(state)}, last cause: {cause}"
+            self._waits[state.name] = wait
 
     def lasted(self, state: State) -> None:
         """Do nothing, because the file always has the hints."""
