@@ -9,9 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.cli.annotations import reason_to_open
+from service_precheck.arguments import RESTART_FILE
+from service_precheck.cli.annotations import is_restarted, reason_to_open
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError
+from tests.helpers.guides import ROOT
 from tests.helpers.process import Gate, run
 from tools.deploy import generated
 
@@ -105,3 +107,12 @@ def test_a_word_switches_the_gate_off(tmp_path: Path) -> None:
     with pytest.raises(UsageError, match="write dns://off"):
         understand(list(volume(tmp_path, "db\noff")), {})
     assert understand(["off"], {}).root.members
+
+
+@pytest.mark.parametrize("name", ["policy.yaml", "component/kustomization.yaml"])
+def test_the_file_that_allows_a_restart(tmp_path: Path, name: str) -> None:
+    """The policy and the Component give it the name that the gate looks for."""
+    assert RESTART_FILE in (ROOT / "deploy" / name).read_text()
+    assert not is_restarted(str(tmp_path))
+    (tmp_path / RESTART_FILE).touch()
+    assert is_restarted(str(tmp_path))
