@@ -14,7 +14,7 @@ from typing import Generic, TypeVar
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import ready
 from service_precheck.engine.state import State
-from service_precheck.report import words
+from service_precheck.report import suffix, words
 from service_precheck.system import threads
 
 from .health import Condition, Dependency, Severity
@@ -115,7 +115,15 @@ def state_of(dependency: Dependency) -> State:
     return dependency.state.replace(ready=True, verdict=ready(dependency.message))
 
 
-def described(dependency: Dependency, line: Callable[[State], str] = words.log_line) -> list[str]:
+def _with_fields(state: State) -> str:
+    """Return the line about a dependency with the fields that `precheck why` reads."""
+    fields = suffix.location(state)
+    if state.optional and state.cause:
+        fields[suffix.OPTIONAL] = "true"
+    return suffix.with_fields(words.line(state), words.name(state), fields)
+
+
+def described(dependency: Dependency, line: Callable[[State], str] = _with_fields) -> list[str]:
     """Return lines with the new condition of a dependency, the reason, and hints."""
     state = dependency.state
     verdicts = (leaf.verdict for leaf in words.leaves((state,)))
@@ -128,7 +136,7 @@ def described(dependency: Dependency, line: Callable[[State], str] = words.log_l
 
 def log_change(dependency: Dependency) -> None:
     """Log a change. Even a recovery is a warning, because Python hides lower levels by default."""
-    # Some formatters take the braces around the fields of `log_line` for a template.
+    # Some formatters take the braces around the fields for a template.
     for line in described(dependency, words.line):
         warn(line)
 

@@ -20,6 +20,8 @@ CAUSE = rf" \[({WORD})\](?: \([\w ]+\))?$"
 FIELDS = rf" \{{({WORD}=[^{{}}]*)\}}$"
 # In the result of a gate, the field with the settings in which `auto` has found a target.
 FOUND_IN = "found-in"
+# In the log of a monitor, the field of an optional dependency that is not ready.
+OPTIONAL = "optional"
 
 
 def looks_like_target(name: str) -> bool:

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+import copy
+
 import pytest
 
+from service_precheck.core.causes import Cause
+from service_precheck.monitor.changes import described
+from service_precheck.monitor.health import Condition, Dependency
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from tests.report import states
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import UP, Fault, cause_kinds, expect
 from tests.stack.why.situations import ago, condition, waiting_for_api
@@ -206,14 +212,32 @@ def as_ready(snapshot: Snapshot) -> Snapshot:
     [
         ("http://api:80/#name=stock", True),
         ("http://api:80/#name=stock#optional", False),
-        ("auto", False),
     ],
 )
 def test_a_monitor_that_stays_ready(target: str, is_cause: bool) -> None:
-    """A required server that is down is a cause, although all pods are ready. A guess is not."""
+    """A required server that is down is a cause, although all pods are ready."""
     snapshot = as_ready(monitoring(REFUSED_LOGIN, target))
     fault = refused_login("deployment/api deployment/web") if is_cause else UP
     expect(snapshot, "web", fault, is_ready=True)
+
+
+@pytest.mark.parametrize("is_optional", [True, False])
+def test_a_ready_monitor_with_a_target_from_a_secret(is_optional: bool) -> None:
+    """Only the monitor's line shows whether the target is optional, as a guess of `auto` is."""
+    state = states.leaf("stock", Cause.AUTH_REFUSED, "GET / returned 401", optional=is_optional)
+    (line,) = described(Dependency(state, Condition.DOWN))
+    snapshot = as_ready(monitoring(line.removeprefix("down: "), "env(STOCK_URL)", "auto"))
+    expect(snapshot, "web", UP if is_optional else refused_login("deployment/web"), is_ready=True)
+
+
+@pytest.mark.parametrize(("question", "age"), [("", 1), ("web", 1), ("web", 10**6)])
+def test_only_one_replica_has_lost_its_server(question: str, age: int) -> None:
+    """After a rotation, only the old pod has the wrong password. With a name, `why` reads both."""
+    snapshot = as_ready(monitoring(REFUSED_LOGIN, "http://api:80/#name=stock"))
+    healthy = copy.deepcopy(snapshot.manifest("Pod", "web"))
+    healthy["metadata"].update(name="web-2", uid="2", creationTimestamp=ago(snapshot, age))
+    snapshot.objects.append(healthy)
+    assert snapshot.answer(question).verdict == "broken"
 
 
 def test_a_ready_monitor_beside_an_application_that_refuses() -> None:

@@ -41,6 +41,7 @@ class GateLine:
     ip: the address to which the gate has resolved the first host, or "" if it is unknown.
     is_skipped: True if the dependency is not ready, but `#on-timeout=start` has ended the wait.
     found_in: in the result of a gate, the settings in which `auto` has found the target.
+    is_optional: True if a monitor has marked the dependency as optional.
     """
 
     name: str
@@ -50,6 +51,7 @@ class GateLine:
     ip: str = ""
     is_skipped: bool = False
     found_in: tuple[str, ...] = ()
+    is_optional: bool = False
 
     @property
     def has_unknown_cause(self) -> bool:
@@ -163,7 +165,8 @@ def _blocking(words: str) -> Iterator[GateLine]:
     quote = words[: cause.start()].removeprefix(f"{name}: ")
     found_in = tuple(filter(None, fields.get(suffix.FOUND_IN, "").split(",")))
     host, ip = fields.get("host"), fields.get("ip", "")
-    yield GateLine(name, cause[1], quote, host, ip, found_in=found_in)
+    is_optional = suffix.OPTIONAL in fields
+    yield GateLine(name, cause[1], quote, host, ip, found_in=found_in, is_optional=is_optional)
 
 
 def _not_blocking(words: str) -> GateLine:

@@ -6,14 +6,13 @@ from dataclasses import replace
 from service_precheck.catalogue.rows import Category
 from service_precheck.stack.model.needs.edges import Edge, address_edges
 from service_precheck.stack.model.needs.servers import server_of
-from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoService
 from service_precheck.stack.why.answer.steps import Blocker, Step, Subject
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, main_containers
 from service_precheck.stack.why.reading.destinations import Unreadable, leads_to
-from service_precheck.stack.why.reading.replies import READY_CLIENTS
+from service_precheck.stack.why.reading.replies import READY_CLIENTS, SPARE_LOGS
 from service_precheck.stack.why.traffic import services
 
 from . import monitors, programs
@@ -26,9 +25,8 @@ def steps(cluster: Cluster, workload: Workload, *, is_asked: bool) -> list[Step]
     question names the workload, or if its log complains. A monitor has tried its targets, so its
     log outranks the addresses.
     """
-    pod = _ready_pod(cluster, workload)
-    if pod and (lost := monitors.while_ready(cluster, pod)):
-        return [replace(step, subject=Subject(workload)) for step in lost]
+    if lost := _lost_by_monitors(cluster, workload, SPARE_LOGS if is_asked else 1):
+        return lost
     found = []
     for edge in _edges(cluster, workload):
         if _is_telemetry(cluster, edge):
@@ -44,15 +42,23 @@ def steps(cluster: Cluster, workload: Workload, *, is_asked: bool) -> list[Step]
     return found or _in_log(cluster, workload)
 
 
+def _lost_by_monitors(cluster: Cluster, workload: Workload, limit: int) -> list[Step]:
+    """Return the steps of the first pod whose monitor reports an outage, among `limit` pods.
+
+    The oldest pods come first, because only they may have an outdated password.
+    """
+    ready = filter(cluster.is_ready, cluster.current_pods(workload))
+    oldest = sorted(ready, key=lambda pod: pod.metadata.creation_timestamp)[:limit]
+    reports = (monitors.while_ready(cluster, pod) for pod in oldest)
+    lost = next(filter(None, reports), [])
+    return [replace(step, subject=Subject(workload)) for step in lost]
+
+
 def ready_logs(cluster: Cluster, workload: Workload) -> Iterator[tuple[LiveContainer, str]]:
     """Yield the main containers of one ready pod, each with the end of its log."""
-    if pod := _ready_pod(cluster, workload):
+    if pod := next(filter(cluster.is_ready, cluster.current_pods(workload)), None):
         for container in main_containers(pod):
             yield container, cluster.requests.log(container, spare=READY_CLIENTS)
-
-
-def _ready_pod(cluster: Cluster, workload: Workload) -> Pod | None:
-    return next(filter(cluster.is_ready, cluster.current_pods(workload)), None)
 
 
 def unread_hosts(cluster: Cluster, workload: Workload) -> Iterator[str]:

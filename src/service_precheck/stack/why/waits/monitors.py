@@ -38,7 +38,6 @@ class _Outage:
 
     line: GateLine
     declared: Node | None
-    is_optional: bool
 
     @property
     def node(self) -> Node | None:
@@ -51,6 +50,11 @@ class _Outage:
         if self.node is None:
             return False
         return any(target.host in LOCAL for target in leaves(self.node))
+
+    @property
+    def is_optional(self) -> bool:
+        # Monitors of version 0.5.0 do not mark their lines.
+        return self.line.is_optional or (self.declared is not None and self.declared[OPTIONAL])
 
     @property
     def makes_pod_leave(self) -> bool:
@@ -78,7 +82,7 @@ def while_ready(cluster: Cluster, pod: Pod) -> list[Step]:
     """Return the steps to the required dependencies that the monitor of a ready pod has lost."""
     steps = []
     for monitor in filter(_is_monitor, containers_of(pod)):
-        log = cluster.requests.log(monitor, spare="monitors")
+        log = cluster.requests.log(monitor)
         lines = [outage.line for outage in _required_outages(cluster, monitor, log)]
         outages = _outages(lines, monitor, cluster.stack)
         words = "is ready, but its monitor reports that {} is down"
@@ -141,9 +145,7 @@ def _outages(lines: list[GateLine], monitor: LiveContainer, stack: Stack) -> lis
     for line in lines:
         fitting = [node for node in (*spec.targets, *spec.partial) if _is_about(line, node)]
         closest = max(fitting, key=lambda node: len(node.name), default=None)
-        # The monitor treats the guesses of `auto` as optional.
-        is_optional = closest[OPTIONAL] if closest else spec.auto is not None
-        outages.append(_Outage(line, closest, is_optional))
+        outages.append(_Outage(line, closest))
     return outages
 
 
