@@ -58,7 +58,7 @@ def test_only_evidence_keeps_the_gate_closed(behaviour: Behaviour, cause: str | 
     with Server(behaviour) as server:
         verdict = ask_auto(REDIS_URL=f"redis://app:hunter2@{server.address}")
     assert verdict.cause == cause
-    assert verdict.ready or "write auto#ignore=REDIS_URL" in verdict.hint
+    assert verdict.ready or "add #ignore=REDIS_URL to auto" in verdict.hint
     assert not any(b"hunter2" in connection.received for connection in server.connections)
 
 
@@ -113,7 +113,7 @@ def test_a_guess_never_fails_a_start(dead: dict[str, str]) -> None:
     """The command runs after the timeout of `auto`. Only `--timeout` ends with 124."""
     done = run("auto#timeout=1s", "--", "/bin/echo", "started", env=dead)
     assert (done.status, done.stdout) == (0, "started\n")
-    for words in (" in REDIS_URL\n", "auto#ignore=REDIS_URL", "started without redis://"):
+    for words in (" in REDIS_URL\n", "#ignore=REDIS_URL", "started without redis://"):
         assert words in done.stderr
     assert "hunter2" not in done.stderr
     assert run("--timeout=30s", "auto#timeout=200ms", env=dead).status == 0

@@ -362,7 +362,7 @@ def serving(port: str) -> Json:
         ([workload("a", "kube://job/migrat"), job("migrate")], "error: did you mean migrate?"),
         (
             [workload("a", "kube://job/migrate")],
-            "warning: create it, unless it is already in the cluster",
+            "warning: create it, unless it comes from elsewhere",
         ),
         ([workload("a", "kube://secret/db", "kube://job/b#absent")], ""),
         ([workload("a", "kube://service/b"), B], "warning: correct the selector"),

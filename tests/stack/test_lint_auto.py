@@ -86,7 +86,7 @@ def test_a_cycle() -> None:
     hook = client({"DB_HOST": "db"}, base=workload("keys", kind="Job", hook="pre-install"))
     (finding,) = findings(graph_of(hook, *SERVERS))
     assert (finding.level, finding.rule) == ("warning", "cycle")
-    assert finding.remedy.endswith("write auto#ignore=DB_HOST")
+    assert finding.remedy.endswith("add #ignore=DB_HOST to auto")
 
 
 @pytest.mark.parametrize(("allowed", "expected"), [("web", []), ("other", ["warning port"])])

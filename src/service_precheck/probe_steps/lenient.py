@@ -77,7 +77,7 @@ def with_way_out(target: Target, verdict: Verdict) -> Verdict:
     """Return a verdict whose hint shows how to drop the target, if `auto` has found it."""
     if not target.found_in:
         return verdict
-    hint = f"if the application does not need this server, write {ignoring(target)}"
+    hint = f"if the application does not need this server, {ignoring(target)}"
     return verdict.replace(hint=f"{hint}; otherwise, {verdict.hint}" if verdict.hint else hint)
 
 

@@ -104,21 +104,21 @@ def missing(client: Object, action: str, what: str, near: list[str], *, is_sure:
 
     `is_sure` is False if the object may appear anyway, or if the client may not need it.
     """
-    remedy = "create it, unless it is already in the cluster"
+    remedy = "create it, unless it comes from elsewhere"
     if near:
         remedy = f"did you mean {either(near)}?"
     if near and is_sure:
         problem = f"it {action}, but there is no {what}"
         return Finding(Level.ERROR, Rule.MISSING, client, problem, remedy, what)
-    problem = f"it {action}, but the files have no {what}"
+    problem = f"it {action}, but the input has no {what}"
     return Finding(Level.WARNING, Rule.MISSING, client, problem, remedy, what)
 
 
 def about_guess(finding: Finding, wait: ContainerWait) -> Finding:
     """Return a finding about a target of `auto` as a warning, with the option that drops it."""
     separator = " If" if finding.remedy.endswith("?") else "; if"
-    option = ignoring(next(leaves(wait.node)))
-    remedy = f"{finding.remedy}{separator} it does not need this server, write {option}"
+    advice = ignoring(next(leaves(wait.node)))
+    remedy = f"{finding.remedy}{separator} it does not need this server, {advice}"
     return replace(finding, level=Level.WARNING, remedy=remedy)
 
 

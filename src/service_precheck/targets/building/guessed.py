@@ -89,9 +89,15 @@ def settings_behind(node: Node) -> tuple[str, ...]:
 
 
 def ignoring(target: Target) -> str:
-    """Return `auto` with the options that drop a guessed target."""
-    names = target.found_in if len(target.found_in) <= MAX_NAMED_SETTINGS else (target.host,)
-    return "auto" + "".join(f"#ignore={quoted(name)}" for name in names)
+    """Return the advice that drops a guessed target."""
+    is_short = len(target.found_in) <= MAX_NAMED_SETTINGS
+    return ignore_advice(target.found_in if is_short else (target.host,))
+
+
+def ignore_advice(names: Iterable[str]) -> str:
+    """Return the advice to ignore some settings or hosts. The user's other options must stay."""
+    options = "".join(f"#ignore={quoted(name)}" for name in names)
+    return f"add {options} to auto"
 
 
 def over_tls(target: Target) -> Target:

@@ -25,7 +25,7 @@ def no_pods(edge: Edge, service: Service, stack: Stack) -> Finding | None:
         if is_created or not edge.blocks:
             return None
         level = Level.WARNING
-        remedy = "correct the selector, unless its pods are already in the cluster"
+        remedy = "correct the selector, unless its pods come from elsewhere"
     elif near.missing_template:
         # The labels of its pods are unknown.
         return None

@@ -73,9 +73,9 @@ def _namespace_of(target: Target, client: Workload, stack: Stack) -> str:
 
 def _why_outside(namespace: str) -> str:
     if not namespace:
-        return "not found in the files; for a name like SERVICE.NAMESPACE, add -n NAMESPACE"
+        return "not found in the input; for a name like SERVICE.NAMESPACE, add -n NAMESPACE"
     advice = f"if you deploy the files to that namespace, add -n {namespace}"
-    return f"the files have no objects in the namespace {namespace}; {advice}"
+    return f"the input has no objects in the namespace {namespace}; {advice}"
 
 
 def _containers(stacks: list[Stack]) -> Iterator[ResolvedContainer]:

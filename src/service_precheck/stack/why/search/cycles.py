@@ -83,7 +83,7 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
         targets = {step.target for step in steps}
         if len(members) == len(targets) == 1 and isinstance(first, Workload):
             sentence = f"{names} waits for itself at each start, until a timeout ends this cycle"
-            action = "then remove this wait, or exclude it with auto#ignore=HOST,"
+            action = "then remove this wait, or add #ignore=HOST to auto,"
             return _cycle(cluster, members, sentence, Edit(action, first))
         sentence = f"the dependencies of {names} form a cycle, but #on-timeout=start will break it"
         command = cluster.command(members[0].namespace, "get pods --watch")
