@@ -113,6 +113,14 @@ def test_lint_reports_a_workload_once(tmp_path: Path) -> None:
     assert "#ignore=REDIS_URL" in finding.remedy
 
 
+def test_the_remedy_depends_on_the_cause(tmp_path: Path) -> None:
+    """A refused password needs no other address, and `#ignore=` is only the last resort."""
+    database = states.leaf(DATABASE.name, Cause.AUTH_REFUSED, skipped=True, found_in=("DB_HOST",))
+    started = pod("a", "StatefulSet/shop", result(tmp_path, database))
+    (finding,) = lint(workload("shop", kind="StatefulSet"), started)
+    assert finding.remedy.index("precheck causes auth-refused") < finding.remedy.index("#ignore=")
+
+
 def test_lint_blames_the_cron_job(tmp_path: Path) -> None:
     """Its Jobs come and go. A target that the user has written gets no option of `auto`."""
     cron_job = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "report"}}

@@ -10,7 +10,7 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.containers.results import IncompleteStart, incomplete_starts
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.targets.target import quoted
+from service_precheck.targets.building.guessed import ignore_advice
 
 
 def check_results(stack: Stack) -> Iterator[Finding]:
@@ -43,10 +43,11 @@ def _remedy(start: IncompleteStart) -> str:
     settings = dict.fromkeys(name for line in start.skipped for name in line.found_in)
     ways = []
     if settings:
-        ways.append("add " + "".join(f"#ignore={quoted(name)}" for name in settings) + " to auto")
+        ways.append(ignore_advice(settings))
     if not all(line.found_in for line in start.skipped):
         ways.append("remove the target")
+    causes = " ".join(dict.fromkeys(line.cause for line in start.skipped if line.cause))
     return (
-        "the server may be back, but otherwise correct it or its address; "
-        f"if the application does not need it, {', or '.join(ways)}"
+        f"the server may be back; if not, precheck causes {causes} --in pod says what to correct; "
+        f"if the application does not need the server, {', or '.join(ways)}"
     )

@@ -167,7 +167,8 @@ def missing_gates(cluster: Cluster, examined: list[Object]) -> list[str]:
     names = sorted({pod.name for pod in pods if future_gate(pod.template)})
     title = (
         f"These pods have the annotation {WAIT_FOR} but no gate, because the admission policy was "
-        "missing when they were created; install it or the Component, and recreate them"
+        "missing or switched off when they were created; enable it or use the Component, and "
+        "recreate them"
     )
     return _note(title, names)
 
