@@ -350,6 +350,12 @@ def operator(samples: Samples) -> str:
     return table(("", "the annotation", WAIT4X, "no gate"), lines)
 
 
+def rotation(samples: Samples) -> str:
+    """Return the times from the correction of a Secret until its pod is ready."""
+    lines = ((row.label, *map(spread, row.samples.values())) for row in samples.below("rotation/"))
+    return table(("time until the pod is ready", "with the gate", "no gate"), lines)
+
+
 def large_cluster(samples: Samples) -> str:
     """Return the memory and the CPU time of each command, and their ratios to those of kubectl."""
     lines = []
@@ -400,6 +406,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "edges": edges,
     "auto": late_servers,
     "operator": operator,
+    "rotation": rotation,
     "large": large_cluster,
 }
 
