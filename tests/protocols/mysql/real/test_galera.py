@@ -45,9 +45,13 @@ def galera(port: int, others: str = "") -> MariaDB:
 def has_joined(server: MariaDB) -> bool:
     """Return True if a node has joined its cluster.
 
-    A node accepts clients even before it has joined.
+    A node accepts clients even before it has joined, and closes their connections when it has
+    received the data of the others.
     """
-    return server.status("wsrep_ready") == {"wsrep_ready": "ON"}
+    try:
+        return server.status("wsrep_ready") == {"wsrep_ready": "ON"}
+    except pymysql.OperationalError:
+        return False
 
 
 @pytest.fixture(scope="module")
