@@ -45,7 +45,7 @@ class Api:
                 self._items[path].append(json.dumps(item, separators=(",", ":")))
 
     def get(self, url: str) -> str | None:
-        """Return the body of a response, or None if there is no such path."""
+        """Return the body of a response, or None if the path is unknown."""
         parts = urlsplit(url)
         if parts.path in self._documents:
             return self._documents[parts.path]

@@ -30,7 +30,7 @@ EXPIRED = "Error from server (Expired): The provided continue parameter is too o
 class FakeKubectl:
     """Replaces kubectl's process. The cluster has only two pods, each on its own page.
 
-    config: None if there is no kubeconfig.
+    config: the kubeconfig, or None if it is missing.
     second_page: what happens in place of the second page, if anything.
     """
 
@@ -76,6 +76,22 @@ def fake(monkeypatch: pytest.MonkeyPatch) -> FakeKubectl:
     return made
 
 
+@pytest.fixture
+def sent(
+    fake: FakeKubectl,
+    monkeypatch: pytest.MonkeyPatch,
+    config: Json | None,
+    is_in_pod: bool,
+    listing: Listing,
+) -> list[Sequence[str]]:
+    """The commands that request a listing, after the one that reads the kubeconfig."""
+    fake.config = config
+    if is_in_pod:
+        monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "10.96.0.1")
+    Lister(Kubectl()).get(listing)
+    return fake.commands[1:]
+
+
 @pytest.mark.usefixtures("fake")
 def test_all_pages_arrive() -> None:
     """The server gets its token back unchanged, and each item gets the kind of its list."""
@@ -116,20 +132,9 @@ def test_the_options_choose_the_list(fake: FakeKubectl, words: str, path: str) -
         (None, True, Listing("services", options=(ALL_NAMESPACES,)), "/api/v1/services"),
     ],
 )
-def test_the_path_without_a_complete_context(
-    fake: FakeKubectl,
-    monkeypatch: pytest.MonkeyPatch,
-    config: Json | None,
-    is_in_pod: bool,
-    listing: Listing,
-    path: str,
-) -> None:
+def test_the_path_without_a_complete_context(sent: list[Sequence[str]], path: str) -> None:
     """The namespace is the one that kubectl would choose. A pod needs no kubeconfig."""
-    fake.config = config
-    if is_in_pod:
-        monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "10.96.0.1")
-    Lister(Kubectl()).get(listing)
-    assert fake.commands[1:] == [["get", f"--raw={path}?limit=500"]]
+    assert sent == [["get", f"--raw={path}?limit=500"]]
 
 
 @pytest.mark.parametrize(
@@ -146,19 +151,9 @@ def test_the_path_without_a_complete_context(
         (kubeconfig(), False, Listing("gateways")),
     ],
 )
-def test_kubectl_finds_an_uncertain_path(
-    fake: FakeKubectl,
-    monkeypatch: pytest.MonkeyPatch,
-    config: Json | None,
-    is_in_pod: bool,
-    listing: Listing,
-) -> None:
+def test_kubectl_finds_an_uncertain_path(sent: list[Sequence[str]], listing: Listing) -> None:
     """We send no raw request that could reach another cluster, namespace or set of objects."""
-    fake.config = config
-    if is_in_pod:
-        monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "10.96.0.1")
-    Lister(Kubectl()).get(listing)
-    assert [command[:2] for command in fake.commands[1:]] == [["get", listing.kinds]]
+    assert [command[:2] for command in sent] == [["get", listing.kinds]]
 
 
 @pytest.mark.parametrize(

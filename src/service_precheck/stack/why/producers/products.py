@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from service_precheck.stack.inputs.listings import Listing
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.producers.producer import kinds_for
@@ -97,7 +98,7 @@ def cautious_advice(cluster: Cluster, products: tuple[Reference, ...]) -> str | 
             if _is_named_after(product, owner) and operators.runs_servers(cluster, owner):
                 return f"it may come from {owner}; check its status and the name before you add it"
         for kind in kinds_for(product):
-            if cluster.requests.is_unreadable(kind, product.namespace):
+            if cluster.requests.is_unreadable(Listing(kind, product.namespace)):
                 return (
                     f"it may come from one of the {kind}, which kubectl cannot list; "
                     "check those and the name before you add it"

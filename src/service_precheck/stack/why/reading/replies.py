@@ -29,11 +29,6 @@ API_RESOURCES = ("api-resources", "--namespaced", "--verbs=list", "--output=name
 _NO_SUCH_GROUP = Reply(error="the server doesn't have a resource type in this group")
 
 
-def listing(kinds: str, namespace: str, *options: str) -> Listing:
-    """Return the request for some kinds. Without a namespace, kubectl uses that of its context."""
-    return Listing(kinds, namespace, options)
-
-
 class Replies:
     """The replies that are `known` so far, and the requests for the next round."""
 

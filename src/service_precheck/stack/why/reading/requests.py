@@ -25,7 +25,7 @@ from service_precheck.stack.model.objects.workload_kinds import (
 from service_precheck.stack.why.answer.words import listed
 
 from .containers import LiveContainer
-from .replies import API_RESOURCES, API_VERSIONS, LATER, Replies, Request, listing
+from .replies import API_RESOURCES, API_VERSIONS, LATER, Replies, Request
 
 KINDS_PER_RUN = 25
 # The search lists the workloads that own pods themselves. It requests the others only if needed.
@@ -82,10 +82,10 @@ class Requests:
         self.fetch()
 
     def _read_first(self, namespace: str) -> None:
-        requests = [listing(kinds, namespace) for kinds in _FIRST]
+        requests = [Listing(kinds, namespace) for kinds in _FIRST]
         self._replies.run([*requests, API_VERSIONS])
         for kinds in KINDS:
-            reply = self._replies.known[listing(kinds, namespace)]
+            reply = self._replies.known[Listing(kinds, namespace)]
             if reply.error:
                 raise reply.failure(kinds)
 
@@ -94,16 +94,16 @@ class Requests:
         known = self._replies.known
         objects = []
         for kinds in _FIRST:
-            objects += known[listing(kinds, "")].objects
+            objects += known[Listing(kinds, "")].objects
         if not objects:
             # Even an empty namespace has an account, which shows its name.
-            accounts = listing("serviceaccounts", "")
+            accounts = Listing("serviceaccounts", "")
             self._replies.run([accounts])
             objects = known[accounts].objects
         if objects:
             self.home = objects[0].namespace
         for kinds in _FIRST:
-            known[listing(kinds, self.home)] = known.pop(listing(kinds, ""))
+            known[Listing(kinds, self.home)] = known.pop(Listing(kinds, ""))
 
     def fetch(self) -> bool:
         """Make the requests that the search has noted. Return False if there are none."""
@@ -134,9 +134,9 @@ class Requests:
             self._namespaces.setdefault(namespace, _basics(namespace))
             self.prefetch(namespace)
 
-    def is_unreadable(self, kind: str, namespace: str, *options: str) -> bool:
+    def is_unreadable(self, listing: Listing) -> bool:
         """Return True if kubectl has failed to list a kind, although the cluster may have it."""
-        reply = self._replies.known.get(listing(kind, namespace, *options), Reply())
+        reply = self._replies.known.get(listing, Reply())
         return bool(reply.error) and not reply.lacks_kind
 
     def is_forbidden(self, namespace: str) -> bool:
@@ -149,11 +149,11 @@ class Requests:
         """Return True if `objects` has all workloads of a kind in a namespace."""
         if kind not in LISTED_WORKLOADS or not self.can_read(namespace):
             return False
-        return not kind.is_custom or not self._replies.ask(listing(kind.resource, namespace)).error
+        return not kind.is_custom or not self._replies.ask(Listing(kind.resource, namespace)).error
 
     def add_to_stack(self, kind: str, namespace: str) -> None:
         """Request a further kind for `objects`. A failure adds no note to the answer."""
-        request = listing(kind, namespace)
+        request = Listing(kind, namespace)
         self._additions[request] = None
         self._replies.ask(request)
 
@@ -170,7 +170,7 @@ class Requests:
 
     def get(self, kind: str, namespace: str, *options: str) -> list[Object]:
         """Return the objects of another kind. The list is empty if they are unknown."""
-        return self._replies.ask(listing(kind, namespace, *options)).objects
+        return self._replies.ask(Listing(kind, namespace, options)).objects
 
     def find(self, kind: str, namespace: str, *options: str) -> list[Object] | None:
         """Return the objects of a kind that the user may be unable to read, or None if unknown.
@@ -181,7 +181,7 @@ class Requests:
         if not _KIND.fullmatch(kind) or (known and not known.group):
             return None
         self._noted[kind] = None
-        reply = self._replies.ask(listing(kind, namespace, *options))
+        reply = self._replies.ask(Listing(kind, namespace, options))
         return None if reply.error else reply.objects
 
     def readable(self, kind: str, namespace: str) -> list[Object]:
@@ -190,7 +190,7 @@ class Requests:
 
     def everywhere(self, kind: str, fallback: Iterable[str]) -> list[Object]:
         """Return the objects of a kind in all namespaces, or else in the `fallback` namespaces."""
-        reply = self._replies.ask(listing(kind, "", ALL_NAMESPACES))
+        reply = self._replies.ask(Listing(kind, options=(ALL_NAMESPACES,)))
         if reply is LATER or reply.lacks_kind or not reply.error:
             return reply.objects
         found = []
@@ -210,13 +210,13 @@ class Requests:
             return [Reply(error=discovery.error)]
         # kubectl requests one kind after the other.
         shares = (kinds[at : at + KINDS_PER_RUN] for at in range(0, len(kinds), KINDS_PER_RUN))
-        return [self._replies.ask(listing(",".join(share), self.home)) for share in shares]
+        return [self._replies.ask(Listing(",".join(share), self.home)) for share in shares]
 
     def lacks_kind(self, kind: str, namespace: str) -> bool:
         """Return True if kubectl reports that the cluster does not have a custom kind."""
         if built_in(kind) or not _KIND.fullmatch(kind):
             return False
-        return self._replies.ask(listing(kind, namespace)).lacks_kind
+        return self._replies.ask(Listing(kind, namespace)).lacks_kind
 
     def log(
         self,
@@ -266,7 +266,7 @@ class Requests:
                 continue
             if not any(reply.is_forbidden for reply in failures):
                 yield f"kubectl could not get all {word}, so this answer may be incomplete."
-            elif self._replies.known.get(listing(word, self.home), LATER).error:
+            elif self._replies.known.get(Listing(word, self.home), LATER).error:
                 forbidden.append(word)
             else:
                 forbidden.append(f"{word} in other namespaces")
@@ -290,7 +290,7 @@ def only(wanted: type[SomeObject], objects: Iterable[object]) -> list[SomeObject
 
 
 def _basics(namespace: str) -> list[Request]:
-    return [listing(kinds, namespace) for kinds in KINDS]
+    return [Listing(kinds, namespace) for kinds in KINDS]
 
 
 def _log_request(container: LiveContainer, since: float, *, previous: bool) -> Request:

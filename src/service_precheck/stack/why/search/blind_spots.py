@@ -5,7 +5,6 @@ The role `view` does not cover most operators, so their objects get only a note.
 """
 
 from collections.abc import Iterable, Iterator
-from dataclasses import astuple
 
 from service_precheck.stack.inputs.listings import ALL_NAMESPACES, Listing
 from service_precheck.stack.model.api.meta import Reference, plural
@@ -40,11 +39,13 @@ def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[
         needed.append(Listing("ingresses", cluster.home))
     for resource in examined:
         needed += _needed_for(cluster, resource)
-    return [
-        BlindSpot(kinds, namespace, cluster.command(namespace, " ".join(("get", kinds, *options))))
-        for kinds, namespace, options in map(astuple, dict.fromkeys(needed))
-        if cluster.requests.is_unreadable(kinds, namespace, *options)
-    ]
+    unreadable = filter(cluster.requests.is_unreadable, dict.fromkeys(needed))
+    return [_blind_spot(cluster, listing) for listing in unreadable]
+
+
+def _blind_spot(cluster: Cluster, listing: Listing) -> BlindSpot:
+    words = " ".join(("get", listing.kinds, *listing.options))
+    return BlindSpot(listing.kinds, listing.namespace, cluster.command(listing.namespace, words))
 
 
 def _below(cluster: Cluster, release: Release) -> Iterator[Listing]:
@@ -86,6 +87,7 @@ def _not_found(cluster: Cluster, references: Iterable[Reference]) -> Iterator[Li
 
 def _applications(cluster: Cluster, likely_namespace: str) -> Listing:
     """Return where an unknown Application may be. Argo CD can run in any namespace."""
-    if cluster.requests.is_unreadable(APPLICATIONS, likely_namespace):
-        return Listing(APPLICATIONS, likely_namespace)
-    return Listing(APPLICATIONS, "", (ALL_NAMESPACES,))
+    likely = Listing(APPLICATIONS, likely_namespace)
+    if cluster.requests.is_unreadable(likely):
+        return likely
+    return Listing(APPLICATIONS, options=(ALL_NAMESPACES,))

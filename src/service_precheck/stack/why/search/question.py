@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 from service_precheck.core.errors import UsageError, closest, invalid
 from service_precheck.kubernetes.kinds import built_in, split_kind
+from service_precheck.stack.inputs.listings import Listing
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import RELEASES, Object
 from service_precheck.stack.model.objects.operators.applications import Application
@@ -227,7 +228,7 @@ def _nearest(cluster: Cluster, candidates: list[Release]) -> Release | None:
 def _not_found(cluster: Cluster, question: _Question) -> Reference:
     name = question.name
     kind = question.kind if question.word else "workload"
-    if kind in _LISTS and cluster.requests.is_unreadable(_LISTS[kind], cluster.home):
+    if kind in _LISTS and cluster.requests.is_unreadable(Listing(_LISTS[kind], cluster.home)):
         remedy = "check that your role covers them"
         raise _error(cluster, f"kubectl cannot list the {_LISTS[kind]}", remedy)
     problem = f"there is no {kind} {name}"
