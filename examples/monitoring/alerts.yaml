@@ -70,7 +70,7 @@ groups:
             Replicas in the namespace {{ $labels.namespace }} that cannot use it: {{ $value }}. Causes:
             {{- range query (printf "count by (cause) (last_over_time(precheck_dependency_cause{namespace=%q,dependency=%q}[7m]) == 1)" $labels.namespace $labels.dependency) }}
             {{ .Labels.cause }} ({{ .Value }})
-            {{- end }}. To learn what to do, run `precheck causes CAUSE`.
+            {{- end }}. To learn what to do, run `precheck help CAUSE`.
           runbook_url: >-
             {{ with query (printf "last_over_time(precheck_dependency_info{namespace=%q,dependency=%q,runbook!=''}[1h])" $labels.namespace $labels.dependency) }}
             {{- (first .).Labels.runbook }}{{ end }}

@@ -85,15 +85,18 @@ SUBCOMMANDS = {
     "lint": "find problems in how workloads wait for their dependencies",
     "graph": "show the dependencies between workloads, and their start order",
     "rbac": "print the smallest Role that your kube: targets need",
-    "causes": "explain a cause from the log, such as refused, and how to fix it",
     "completion": "print a completion script for bash or zsh",
-    "demo": "show a gate that waits for four services to start",
-    "help": "show the options of a scheme or a subcommand",
+    "demo": "show a gate that waits for a database to start",
+    "help": "explain a scheme, an option, a cause or a subcommand",
     "version": "print the version",
 }
-# The subcommands of earlier versions, and what replaces each.
-REMOVED_SUBCOMMANDS = {
+# Subcommands that earlier versions had, or that people expect, and what to do instead.
+MISSING_SUBCOMMANDS = {
+    "causes": "write precheck help CAUSE, or precheck help causes for a list",
+    "doctor": "write precheck check auto, or for a cluster precheck why",
     "policy": "install the Helm chart in deploy/chart, or apply deploy/policy.yaml",
+    "status": "write precheck check auto, or for a cluster precheck why",
+    "suggest": "write precheck explain auto",
 }
 # The subcommands that do not hold anything back.
 NON_BLOCKING_SUBCOMMANDS = SUBCOMMANDS.keys() - {"check", "wait"}
@@ -112,13 +115,15 @@ _SHORT_NAMES = {
 class Arguments:
     """The parts of a command line. They may contain secrets.
 
+    is_gate: False for the command line of a subcommand.
     options: the value of each option, by its name.
     operands: each other word before `--`.
     command: the words after `--`.
     errors: the errors in the options and in the command. The operands are not checked.
     """
 
-    def __init__(self, options: dict[str, Any], command: tuple[str, ...]) -> None:
+    def __init__(self, options: dict[str, Any], command: tuple[str, ...], *, is_gate: bool) -> None:
+        self.is_gate = is_gate
         self.options = options
         self.operands: list[Operand] = []
         self.command = command
@@ -139,17 +144,17 @@ class Parser(argparse.ArgumentParser):
             exit_on_error=False,
         )
         for option in table:
-            self._add_option(option)
+            self._add_option(option, has_variable=table == GATE_OPTIONS)
 
     def error(self, message: str) -> NoReturn:
         """Raise ArgumentError instead of printing the message, which may contain a secret."""
         raise argparse.ArgumentError(None, message)
 
-    def _add_option(self, option: AnyOption) -> None:
+    def _add_option(self, option: AnyOption, *, has_variable: bool) -> None:
         meaning = option.meaning
         if option.kind is not FLAG and (default := option.default_text()):
             meaning += f" (default: {default})"
-        if self.prog == GATE:
+        if has_variable:
             meaning += f" [{variable(option)}]"
         add = partial(self.add_argument, dest=option.name, action="append", help=meaning)
         if option.kind is FLAG:
@@ -187,13 +192,15 @@ def before_command(arguments: Sequence[str]) -> Sequence[str]:
     return arguments[: arguments.index("--")] if "--" in arguments else arguments
 
 
-def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]) -> Arguments:
+def read_gate_arguments(
+    arguments: Sequence[str], environment: Mapping[str, str], program: str = GATE
+) -> Arguments:
     """Read the command line of the gate.
 
     With targets, `--help` and `--version` are errors, because exit status 0 would mean that the
     targets are ready. `db:5432 node --version` only lacks its `--`.
     """
-    parsed = read_arguments(arguments, GATE, GATE_OPTIONS, environment)
+    parsed = read_arguments(arguments, program, GATE_OPTIONS, environment)
     has_files = any(word.startswith("--from") for word in before_command(arguments))
     if (parsed.wants_help or parsed.wants_version) and (parsed.operands or has_files):
         name = Masked("--help" if parsed.wants_help else "--version")
@@ -222,7 +229,8 @@ def read_arguments(
     """Read a command line. For a missing option, use its variable, or else its default."""
     words = _words(before_command(arguments), table)
     defaults = {option.name: option.value_if_absent for option in table}
-    parsed = Arguments(defaults, command=tuple(arguments[len(words) + 1 :]))
+    command = tuple(arguments[len(words) + 1 :])
+    parsed = Arguments(defaults, command, is_gate=table == GATE_OPTIONS)
     given: dict[str, list[str] | None] = {}
     try:
         namespace, rest = _parser(program, tuple(table)).parse_known_args(words)
@@ -249,13 +257,13 @@ def opening_reason(annotation: str) -> str:
 
 
 def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> InvalidInput | None:
-    """Return an error if the first target of a gate is a subcommand of `precheck`, or was one."""
+    """Return an error if the first target of a gate is probably meant as a subcommand."""
     if not parsed.operands:
         return None
     subcommand, place = parsed.operands[0]
     as_host = f"To wait for a host with this name, write dns://{subcommand}"
-    if replacement := REMOVED_SUBCOMMANDS.get(subcommand):
-        problem = f"the subcommand {subcommand} no longer exists"
+    if replacement := MISSING_SUBCOMMANDS.get(subcommand):
+        problem = f"there is no subcommand {subcommand}"
         return InvalidInput(problem, f"{replacement}. {as_host}", place)
     if subcommand not in SUBCOMMANDS:
         return None
@@ -310,7 +318,7 @@ def _read_rest(
         place = f"argument {number}" if number else ""
         if word == "--help":
             parsed.wants_help = True
-        elif word == "--version" and program == GATE:
+        elif word == "--version" and parsed.is_gate:
             parsed.wants_version = True
         elif word.startswith("-") and word != "-":
             error = _unknown_option(typed, parsed, program, table)
@@ -337,7 +345,7 @@ def _unknown_option(
     else:
         if not advice:
             advice = f"{program} --help lists all options"
-        if program == GATE and len(parsed.operands) > 1 and not parsed.command:
+        if parsed.is_gate and len(parsed.operands) > 1 and not parsed.command:
             advice = f"if it belongs to a command, put -- before the command; otherwise, {advice}"
     # In `-pSECRET`, the value follows the letter.
     shown = mask(name) if name.startswith("--") or len(name) <= 2 else Masked(f"{name[:2]}***")

@@ -5,7 +5,7 @@ We keep these names stable. All other modules of this package may change in any 
 A scheme consists of two things:
 
 - The function `probe(target, attempt)` makes one attempt and ends before `attempt.deadline`. It
-  returns `ready(...)`, or raises `blocked(...)` with one of the causes that `precheck causes`
+  returns `ready(...)`, or raises `blocked(...)` with one of the causes that `precheck help causes`
   lists.
 - The object `Scheme(...)` contains the scheme's name, its options, its default port, and what
   "ready" proves. `gone` lists the causes that prove that a target is gone, for `not(...)`. By

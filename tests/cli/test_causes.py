@@ -1,4 +1,4 @@
-"""`precheck causes`: what each cause means and what to do about it."""
+"""`precheck help CAUSE`: what each cause means and what to do about it."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from tests.helpers.process import call, run
 
 
 def test_all_causes_are_listed() -> None:
-    """Without a name, the output has one line for each cause, in the same order as in the code."""
-    done = call("causes")
+    """The list has the same order as the code, and fits a terminal."""
+    done = call("help", "causes")
     assert done.status == 0
     lines = done.stdout.splitlines()
-    assert tuple(line.split()[0] for line in lines) == tuple(Cause)
-    assert all(len(line) <= 120 for line in lines)
+    assert tuple(line.split()[0] for line in lines if line[0] != " ") == tuple(Cause)
+    assert all(len(line) <= 80 for line in lines)
 
 
 @pytest.mark.parametrize("runtime", Runtime)
@@ -36,30 +36,10 @@ def test_each_cause_has_a_page(runtime: Runtime) -> None:
 
 def test_several_as_copied_from_a_log() -> None:
     """You can copy causes from a log, with their brackets, or write them in capitals."""
-    done = call("causes", "[refused],", "TLS-NAME", "--in=pod")
+    done = call("help", "[refused],", "TLS-NAME", "--in=pod")
     assert done.status == 0
     pages = [remedies.text(name, Runtime.POD) for name in ("refused", "tls-name")]
     assert done.stdout == "\n".join(pages)
-
-
-def test_an_unknown_cause_is_an_error() -> None:
-    """For an unknown cause, the message suggests the most similar one.
-
-    Standard output stays empty.
-    """
-    done = call("causes", "refusd", "refused", "tls", "zzz")
-    assert done.status == 2
-    assert done.stdout == ""
-    assert "'refusd'; did you mean refused?" in done.stderr
-    assert "'tls'; did you mean tls-expired or tls-name or" in done.stderr
-    assert "'zzz'; precheck causes lists all causes" in done.stderr
-
-
-def test_help() -> None:
-    """`--help` shows the usage."""
-    done = call("causes", "--help")
-    assert done.status == 0
-    assert done.stdout.startswith("usage: precheck causes [NAME...]")
 
 
 @pytest.mark.parametrize("runtime", Runtime)
@@ -97,6 +77,6 @@ def test_a_pod_s_log_leads_to_the_remedy_for_pods() -> None:
     log = run("127.0.0.2:1", "--timeout=1s", env={"KUBERNETES_SERVICE_HOST": "127.0.0.1"}).stderr
     words = log.partition("What to do: precheck ")[2].split()
     assert "targetPort" in call(*words).stdout
-    here = call("causes", "refused").stdout
+    here = call("help", "refused").stdout
     assert "targetPort" not in here
     assert "--in pod" in here

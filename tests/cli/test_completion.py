@@ -119,7 +119,7 @@ COMPLETED = {
         "precheck check a#each -o json file://./wanted.txt"
     ),
     "precheck expl": "precheck explain",
-    "precheck causes tls-na": "precheck causes tls-name",
+    "precheck help tls-na": "precheck help tls-name",
     "precheck completion z": "precheck completion zsh",
     "precheck monitor --ev": "precheck monitor --every",
 }
@@ -143,7 +143,7 @@ def test_tab_completes_what_was_typed(shell: str, tmp_path: Path) -> None:
 def test_choices_come_from_the_tables(tmp_path: Path) -> None:
     """Completion offers all subcommands, causes, options and schemes, and a scheme's options."""
     assert choices("precheck ", tmp_path) == set(SUBCOMMANDS)
-    assert choices("precheck causes ", tmp_path) == set(remedies.ADVICE)
+    assert choices("precheck help ", tmp_path) >= {*remedies.ADVICE, "lint", "redis", "role"}
     options = {f"--{option.name}" for option in cli.SYNTAX.options}
     assert choices("service-precheck --", tmp_path) == options | {"--help", "--version"}
     assert choices("service-precheck ", tmp_path) == {f"{name}://" for name in schemes.names()}

@@ -64,7 +64,6 @@ OR_THE_NAME = "To wait for a host with this name, write dns://"
     ("given", "message"),
     [
         ("chek", f"there is no subcommand 'chek'; did you mean check? {OR_THE_NAME}chek"),
-        ("causs", f"there is no subcommand 'causs'; did you mean causes? {OR_THE_NAME}causs"),
         ("chcek", f"there is no subcommand 'chcek'; did you mean check? {OR_THE_NAME}chcek"),
         ("lintt", f"there is no subcommand 'lintt'; did you mean lint? {OR_THE_NAME}lintt"),
         ("Rbak", f"there is no subcommand 'Rbak'; did you mean rbac? {OR_THE_NAME}Rbak"),
@@ -114,7 +113,7 @@ def test_errors_in_a_target_are_those_of_the_gate() -> None:
 
 @pytest.mark.slow
 def test_reader_that_leaves_is_no_error() -> None:
-    """If the reader closes the pipe early, as in `precheck causes | head -1`, there is no
+    """If the reader closes the pipe early, as in `precheck help | head -1`, there is no
     traceback."""
     reading, writing = os.pipe()
     os.close(reading)
@@ -128,7 +127,12 @@ def test_reader_that_leaves_is_no_error() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "status"),
-    [(["--help"], 0), (["causes"], 0), (["check", "localhost"], 0), (["check", "file:///no"], 1)],
+    [
+        (["--help"], 0),
+        (["help", "causes"], 0),
+        (["check", "localhost"], 0),
+        (["check", "file:///no"], 1),
+    ],
 )
 def test_full_or_closed_output_changes_no_status(words: list[str], status: int) -> None:
     """If standard output is full or closed, the exit status stays the same."""
@@ -206,12 +210,23 @@ def test_the_gate_runs_no_subcommand(line: str, subcommand: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("line", ["policy", "policy --image a/b:1 --beta"])
-def test_a_removed_subcommand(line: str) -> None:
-    """An old script gets the replacement, and does not wait for a host with that name."""
+@pytest.mark.parametrize(
+    ("line", "replacement"),
+    [
+        ("policy", "deploy/chart"),
+        ("policy --image a/b:1 --beta", "deploy/chart"),
+        ("causes refused --in pod", "precheck help CAUSE"),
+        ("status", "precheck check auto"),
+        ("doctor", "precheck why"),
+        ("suggest", "precheck explain auto"),
+    ],
+)
+def test_a_missing_subcommand(line: str, replacement: str) -> None:
+    """An old script or a first guess gets the right command, and waits for no host."""
     done = precheck(*line.split())
     assert (done.status, done.stdout) == (2, "")
-    assert "deploy/chart" in done.stderr
+    assert replacement in done.stderr
+    assert f"dns://{line.split()[0]}" in done.stderr
 
 
 def test_a_subcommand_in_a_container() -> None:

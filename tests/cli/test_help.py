@@ -1,17 +1,20 @@
-"""`precheck help`: the overview, and the pages about schemes and subcommands."""
+"""`precheck help`: the overview, and the pages about schemes, options and subcommands."""
 
 from __future__ import annotations
 
+import re
 import shlex
+import sys
 
 import pytest
 
-from service_precheck.arguments import SUBCOMMANDS
+from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, spellings
 from service_precheck.cli import dispatch
 from service_precheck.cli.gate import understand
-from service_precheck.cli.help import OVERVIEW
+from service_precheck.cli.help import known_words
+from service_precheck.cli.subcommands import overview
 from service_precheck.targets import schemes
-from tests.helpers.process import SOURCE
+from tests.helpers.process import CLI, GATE, SOURCE, call, run
 
 Capture = pytest.CaptureFixture[str]
 
@@ -51,7 +54,13 @@ def test_every_subcommand_has_a_page(subcommand: str, capsys: Capture) -> None:
 
 @pytest.mark.parametrize(
     ("topic", "advice"),
-    [("kafak", "did you mean kafka?"), ("", "help wait"), ("mysql://a:hunter2@db", "help wait")],
+    [
+        ("kafak", "did you mean kafka?"),
+        ("refusd", "did you mean refused?"),
+        ("migraton", "did you mean migration?"),
+        ("", "help help"),
+        ("mysql://a:hunter2@db", "help help"),
+    ],
 )
 def test_an_unknown_topic(topic: str, advice: str, capsys: Capture) -> None:
     """An unknown topic is an error. It may be a target with a password."""
@@ -59,6 +68,63 @@ def test_an_unknown_topic(topic: str, advice: str, capsys: Capture) -> None:
     error = capsys.readouterr().err
     assert advice in error
     assert "hunter2" not in error
+
+
+@pytest.mark.parametrize("word", ["role", "#role", "#role="])
+def test_an_option_of_several_schemes(word: str, capsys: Capture) -> None:
+    """The page shows each meaning with the schemes that have it."""
+    text = page(word, capsys)
+    assert "for postgresql:\n  #role=primary|replica" in text
+    assert "for redis, rediss:\n" in text
+
+
+@pytest.mark.parametrize("word", ["timeout", "--timeout", "-t"])
+def test_an_option_of_a_command(word: str, capsys: Capture) -> None:
+    """Each spelling leads to the option."""
+    assert "for precheck wait:\n  --timeout=DURATION" in page(word, capsys)
+
+
+def test_every_option_has_a_page() -> None:
+    """A `#` selects the option, even if a scheme or a cause has the same name."""
+    assert {"tls", "failed", "login", "ignore", "optional"} <= set(known_words())
+    for name in ("tls", "failed", "login", "ignore", "optional"):
+        assert f"\n  #{name}" in call("help", f"#{name}").stdout
+    assert call("help", "tls").stdout.startswith("example:")
+    assert call("help", "failed").stdout.startswith("failed\n")
+
+
+def test_the_overview_shows_common_options() -> None:
+    """The gate has each of them, with the same short name."""
+    listed = re.findall(r"(?m)^  (-\w), (--\w+)", overview())
+    assert ("-t", "--timeout") in listed
+    assert set(listed) <= {tuple(spellings(option)) for option in GATE_OPTIONS}
+    assert max(map(len, overview().splitlines())) <= 80
+
+
+@pytest.mark.parametrize(
+    ("program", "arguments", "start"),
+    [
+        ("/usr/bin/precheck", "check --bogus", "precheck check: "),
+        ("/usr/bin/kubectl-precheck", "check --bogus", "kubectl precheck check: "),
+        ("kubectl-precheck.exe", "chek", "kubectl precheck: "),
+    ],
+)
+def test_errors_name_the_typed_command(
+    program: str, arguments: str, start: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """kubectl starts its plugin under another name."""
+    monkeypatch.setattr(sys, "argv", [program])
+    assert call(*arguments.split()).stderr.startswith(start)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("command", "name"), [(CLI, "precheck"), (GATE, "service-precheck")])
+@pytest.mark.parametrize("arguments", ["db --bogus", "localhost -- nonesuch", "localhost:1 -t 1"])
+def test_the_gate_names_the_typed_command(command: list[str], name: str, arguments: str) -> None:
+    """No message of `precheck` mentions `service-precheck`, which the user may not know."""
+    errors = run(*arguments.split(), command=command).stderr
+    assert re.search(rf"(?m)(^|Z +){name}(:| exits)", errors)
+    assert ("service-precheck" in errors) == (command is GATE)
 
 
 def test_own_options_come_first(capsys: Capture) -> None:
@@ -73,7 +139,7 @@ def test_own_options_come_first(capsys: Capture) -> None:
 @pytest.mark.parametrize("file", ["", "README.md", "docs/README.md"])
 def test_the_three_steps(file: str) -> None:
     """The overview and the front pages teach the same valid commands."""
-    text = (SOURCE.parent / file).read_text() if file else OVERVIEW
+    text = (SOURCE.parent / file).read_text() if file else overview()
     *_, first, second, third = (line for line in text.splitlines() if line.endswith("-- my-app"))
     assert first.strip() == "precheck auto -- my-app"
     assert second.strip() == "precheck 'auto#login' -- my-app"

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from service_precheck.cli.gate import understand
-from service_precheck.cli.help import OVERVIEW
+from service_precheck.cli.subcommands import overview
 from service_precheck.core.project import REPOSITORY
 
 ROOT = Path(__file__).parents[2]
@@ -73,7 +73,7 @@ def test_cli_subcommands_on_pages_exist() -> None:
     """If a page mentions `precheck SUBCOMMAND`, then `precheck --help` lists this subcommand."""
     for page in PAGES:
         for subcommand in re.findall(r"`precheck (?!auto )([a-z]+)[ `]", page.read_text()):
-            assert re.search(rf"^\s+{subcommand}\b", OVERVIEW, re.MULTILINE), (
+            assert re.search(rf"^\s+{subcommand}\b", overview(), re.MULTILINE), (
                 f"{page.name}: {subcommand}"
             )
 

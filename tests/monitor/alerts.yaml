@@ -27,7 +27,7 @@ tests:
               runbook_url: ""
               description: >-
                 Replicas in the namespace shop that cannot use it: 2. Causes: refused (1) no-reply (1). To learn what
-                to do, run `precheck causes CAUSE`.
+                to do, run `precheck help CAUSE`.
   # A quarter of the calls fail. A minor problem in another namespace wakes nobody.
   - interval: 1m
     input_series:

@@ -13,7 +13,7 @@ from tests.engine.simulated import UP, Simulation
 def test_a_verdict_without_a_hint_points_to_its_cause(cause: Cause) -> None:
     """The reference entry covers all schemes, so most of it would be wrong for this target."""
     text = words.remedy(State("db", "db", ready=False, verdict=Verdict(cause, "failed")))
-    assert text.endswith(f"run `precheck causes {cause}`")
+    assert text.endswith(f"run `precheck help {cause}`")
     assert len(text) < 120
 
 

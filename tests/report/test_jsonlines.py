@@ -191,4 +191,4 @@ def test_a_lasting_cause_gets_a_hint(gate: Callable[..., Gate]) -> None:
     waiting.signal(signal.SIGTERM)
     (hint,) = (event for event in events(waiting.wait().stdout) if event["event"] == "hint")
     assert (hint["name"], hint["cause"]) == ("file:///nonexistent", "missing-object")
-    assert "precheck causes missing-object" in hint["hint"]
+    assert "precheck help missing-object" in hint["hint"]

@@ -129,7 +129,7 @@ def test_failure_is_explained_in_full(gate: START) -> None:
     assert as_if_punctual(text, 1) == (
         f"• waiting {late.address} 1 s refused the connection [refused] "
         f"gave up after 1 s: {late.address} is not ready "
-        "service-precheck exits with status 124. What to do: precheck causes refused"
+        "service-precheck exits with status 124. What to do: precheck help refused"
     )
 
 

@@ -22,7 +22,7 @@ from tests.report.states import group, leaf, unchecked
 
 # A closed port of 127.0.0.1 gets a hint if the tests run in a container.
 REMOTE = "127.0.0.2"
-ADVICE = "  service-precheck exits with status 124. What to do: precheck causes"
+ADVICE = "  precheck exits with status 124. What to do: precheck help"
 
 
 @pytest.mark.slow
@@ -358,7 +358,7 @@ def test_each_end_has_its_sentence() -> None:
     outcome = Outcome(ExitStatus.FAILED, 2.0, (good, bad, failed))
     assert sentence(outcome) == "failed after 2 s: c is not ready"
     assert advice(outcome) == (
-        "service-precheck exits with status 1. What to do: precheck causes refused failed"
+        "precheck exits with status 1. What to do: precheck help refused failed"
     )
 
 
@@ -372,7 +372,7 @@ def test_time_runs_out_during_the_last_check() -> None:
     assert written(lambda report: report.end(outcome), states.Gate()) == [
         "gave up after 2 s: everything was ready, but the last check did not finish",
         (
-            "  service-precheck exits with status 124. What to do: raise --timeout, "
+            "  precheck exits with status 124. What to do: raise --timeout, "
             "because the gate checks targets once more before it opens"
         ),
     ]
@@ -417,5 +417,5 @@ def test_a_lasting_cause_gets_one_hint() -> None:
         report.tick(clock.monotonic())
 
     lines = written(use, states.Gate(members, hinted))
-    assert lines[0] == "hint for a: to see what to check, run `precheck causes starting`"
+    assert lines[0] == "hint for a: to see what to check, run `precheck help starting`"
     assert [text for text in lines[1:] if "hint" in text] == ["hint for c: add #user=NAME"]

@@ -75,7 +75,7 @@ def test_wide_row_has_everything_in_columns() -> None:
     """
     db = leaf("db", Cause.REFUSED, "10.0.0.1:5432 refused the connection")
     assert frame((db, leaf("a:1", Cause.REFUSED, "a:1 refused the connection")), 80) == [
-        "service-precheck: 0 of 2 ready after 12 s",
+        "precheck: 0 of 2 ready after 12 s",
         "  state   dependency  time  next  reason",
         "• waiting db          12 s  <1 s  10.0.0.1:5432 refused the connection [refused]",
         "• waiting a:1         12 s  <1 s  refused the connection [refused]",
@@ -86,7 +86,7 @@ def test_optional_dependency_is_not_waiting() -> None:
     """The table marks an optional dependency that is not ready, and keeps the columns aligned."""
     cache = leaf("cache", Cause.REFUSED, "refused the connection", optional=True)
     assert frame((leaf("db", Cause.REFUSED, "refused the connection"), cache, leaf("a")), 80) == [
-        "service-precheck: 1 of 3 ready after 12 s",
+        "precheck: 1 of 3 ready after 12 s",
         "  state    dependency  time  next  reason",
         "• waiting  db          12 s  <1 s  refused the connection [refused]",
         "- optional cache       12 s  <1 s  refused the connection [refused]",

@@ -118,7 +118,7 @@ def test_the_remedy_depends_on_the_cause(tmp_path: Path) -> None:
     database = states.leaf(DATABASE.name, Cause.AUTH_REFUSED, skipped=True, found_in=("DB_HOST",))
     started = pod("a", "StatefulSet/shop", result(tmp_path, database))
     (finding,) = lint(workload("shop", kind="StatefulSet"), started)
-    assert finding.remedy.index("precheck causes auth-refused") < finding.remedy.index("#ignore=")
+    assert finding.remedy.index("precheck help auth-refused") < finding.remedy.index("#ignore=")
 
 
 def test_lint_blames_the_cron_job(tmp_path: Path) -> None:

@@ -104,7 +104,7 @@ def test_a_variable_that_is_not_set() -> None:
     with pytest.raises(UsageError) as caught:
         parse_all([("mysql://start@h#password-env=NOPE", "")], {})
     assert "the environment variable NOPE is not set" in str(caught.value)
-    assert "set it before service-precheck starts" in str(caught.value)
+    assert "set it before the gate starts" in str(caught.value)
     assert str(caught.value).endswith(", or remove the option if the user has no password")
     with pytest.raises(UsageError) as caught:
         parse_all([("mysql://start@h#password-env=EMPTY", "")], {"EMPTY": ""})

@@ -22,7 +22,7 @@ Probe each TARGET once, all at the same time, and print all results.
 The exit status is 0 if all are ready, except optional ones, 1 if not or if
 there is nothing to check, and 2 for invalid input.
 """
-SYNTAX = Syntax("precheck check", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("check", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:

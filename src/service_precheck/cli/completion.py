@@ -9,19 +9,19 @@ import argparse
 import glob
 import os
 import re
-from collections.abc import Iterable, Mapping
-from importlib import import_module
+from collections.abc import Mapping
 from pathlib import Path
 
 import argcomplete
 
 from service_precheck.arguments import FROM, GATE, SUBCOMMANDS
-from service_precheck.core.causes import Cause
 from service_precheck.core.errors import invalid
 from service_precheck.targets import schemes
 from service_precheck.targets.target import COMMON, AnyOption, Form
 from service_precheck.targets.values import FLAG, PATH
 
+from . import subcommands
+from .help import known_words
 from .syntax import Syntax
 
 SHELLS = ("bash", "zsh")
@@ -32,7 +32,7 @@ Add the line for your shell to its startup file:
   ~/.bashrc                  source <(precheck completion bash)
   ~/.zshrc, after compinit   source <(precheck completion zsh)
 """
-SYNTAX = Syntax("precheck completion", "|".join(SHELLS), DESCRIPTION)
+SYNTAX = Syntax("completion", "|".join(SHELLS), DESCRIPTION)
 # Unlike a shell, argcomplete starts a comment at a # inside a word. So it gets this character.
 HIDDEN_HASH = "\x01"
 
@@ -59,8 +59,7 @@ def complete() -> int:
     subcommand = (
         words[0] if has_subcommands and len(words) > 1 and words[0] in SUBCOMMANDS else "wait"
     )
-    module = "gate" if subcommand == "wait" else subcommand
-    syntax: Syntax = import_module(f".{module}", __package__).SYNTAX
+    syntax: Syntax = subcommands.load(subcommand).SYNTAX
     options = {option.name: option for option in syntax.options}
 
     def choices(prefix: str, action: argparse.Action, **_: object) -> list[str]:
@@ -89,9 +88,8 @@ def _operands(subcommand: str, prefix: str) -> list[str]:
     if subcommand in ("graph", "lint"):
         return _paths(prefix)
     if subcommand == "help":
-        return [*SUBCOMMANDS, *schemes.names()]
-    words: dict[str, Iterable[str]] = {"causes": Cause, "completion": SHELLS}
-    return list(words.get(subcommand, ()))
+        return known_words()
+    return list(SHELLS) if subcommand == "completion" else []
 
 
 def _targets(prefix: str) -> list[str]:

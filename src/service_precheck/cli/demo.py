@@ -28,7 +28,7 @@ DESCRIPTION = """\
 Start four services on 127.0.0.1, one after another, and a gate that waits for
 them. The demo needs no special rights, and leaves no files behind.
 """
-SYNTAX = Syntax("precheck demo", "[OPTIONS]", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("demo", "[OPTIONS]", DESCRIPTION, OPTIONS)
 # The gate gets only the variables for Python and the terminal. `auto` must not find the user's
 # own servers.
 INHERITED = re.compile(r"PYTHON|LC_|(DY)?LD_|(PATH|HOME|APPDATA|SYSTEMROOT|TERM|LANG|NO_COLOR)$")

@@ -14,11 +14,10 @@ from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.core.errors import UsageError
 from service_precheck.engine.state import ExitStatus
 from service_precheck.system import signals
-from service_precheck.system.environment import CAN_RUN_MONITOR, use_utf_8
+from service_precheck.system.environment import CAN_RUN_MONITOR, command_name, use_utf_8
 
 from . import gate, subcommands
-from .help import OVERVIEW
-from .printing import ResultBuffer, print_error, print_result
+from .printing import ResultBuffer, print_error, print_result, wrapped_for_terminal
 from .syntax import HelpRequested
 
 
@@ -28,17 +27,17 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         case [] if "_ARGCOMPLETE" in environment:
             return _complete()
         case []:
-            print_error(OVERVIEW)
+            print_error(subcommands.overview())
             return ExitStatus.INVALID_INPUT
         case ["-h" | "help"] | ["--help", *_]:
-            return print_result(OVERVIEW, 0)
+            return print_result(subcommands.overview(), 0)
         case ["--version"]:
             return _run_subcommand("version", [], environment)
         case ["monitor", *_] if not CAN_RUN_MONITOR:
             return _refuse("monitor does not run on Windows; run it in WSL")
         case ["wait", *rest]:
             signals.install_handlers()
-            return gate.run_and_exit(rest, environment, gate.WAIT)
+            return gate.run_and_exit(rest, environment, follows_wait=True)
         case [subcommand, *rest] if subcommand in SUBCOMMANDS:
             return _run_subcommand(subcommand, rest, environment)
         case [word, *_] if subcommand := _similar_subcommand(word):
@@ -65,13 +64,14 @@ def _run_subcommand(subcommand: str, arguments: list[str], environment: Mapping[
     except HelpRequested:
         return print_result(subcommands.load(subcommand).SYNTAX.parser().format_help(), 0)
     except UsageError as error:
-        print_error("".join(f"precheck {subcommand}: {found}\n" for found in error.errors))
+        text = "".join(f"{command_name()} {subcommand}: {found}\n" for found in error.errors)
+        print_error(wrapped_for_terminal(text))
         return ExitStatus.INVALID_INPUT
     return result.finish(status)
 
 
 def _refuse(message: str) -> int:
-    print_error(f"precheck: {message}\n")
+    print_error(wrapped_for_terminal(f"{command_name()}: {message}\n"))
     return ExitStatus.INVALID_INPUT
 
 

@@ -25,7 +25,7 @@ OPTIONS = (
 DESCRIPTION = """\
 Show what each TARGET means and when it is probed, without sending anything.
 """
-SYNTAX = Syntax("precheck explain", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("explain", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:

@@ -30,7 +30,7 @@ from service_precheck.report import formats, output
 from service_precheck.report.termination import TerminationLog
 from service_precheck.report.words import opened_unchecked
 from service_precheck.system import cleanup
-from service_precheck.system.environment import detect_runtime
+from service_precheck.system.environment import command_name, detect_runtime
 from service_precheck.targets import schemes
 from service_precheck.targets.advice.foreign_syntax import foreign_start
 from service_precheck.targets.grammar import TARGETS_VARIABLE
@@ -40,11 +40,10 @@ from service_precheck.targets.target import Target
 from . import ready_file
 from .annotations import is_restarted, reason_to_open, unparsed_targets
 from .handover import candidates, execute
+from .printing import wrapped_for_terminal
 from .sources import Request, read_request
 from .syntax import Syntax
 
-# The same gate, except that its first target may have the name of a subcommand.
-WAIT = "precheck wait"
 VARIABLES = (TARGETS_VARIABLE, *map(variable, GATE_OPTIONS))
 DESCRIPTION = """\
 Wait until every TARGET is ready, and report which ones are not, and why.
@@ -84,14 +83,14 @@ exit status:
   127    COMMAND was not found
   128+N  ended by signal N
 """
-SYNTAX = Syntax(GATE, "[OPTIONS] TARGET... [-- COMMAND [ARG...]]", DESCRIPTION, GATE_OPTIONS)
+SYNTAX = Syntax("wait", "[OPTIONS] TARGET... [-- COMMAND [ARG...]]", DESCRIPTION, GATE_OPTIONS)
 
 
 def run_and_exit(
-    arguments: list[str], environment: Mapping[str, str], program: str = GATE
+    arguments: list[str], environment: Mapping[str, str], *, follows_wait: bool = False
 ) -> NoReturn:
     """Run the gate, and end the process with its exit status."""
-    exit_after(lambda: run(arguments, environment, program))
+    exit_after(lambda: run(arguments, environment, follows_wait=follows_wait))
 
 
 def exit_after(gate: Callable[[], ExitStatus]) -> NoReturn:
@@ -108,30 +107,35 @@ def exit_after(gate: Callable[[], ExitStatus]) -> NoReturn:
         os._exit(status)
 
 
-def run(arguments: list[str], environment: Mapping[str, str], program: str = GATE) -> ExitStatus:
-    """Run the gate and return its exit status, unless COMMAND replaces the process."""
+def run(
+    arguments: list[str], environment: Mapping[str, str], *, follows_wait: bool = False
+) -> ExitStatus:
+    """Run the gate and return its exit status, unless COMMAND replaces the process.
+
+    If the command line `follows_wait`, its first target may have the name of a subcommand.
+    """
     if any(word.startswith(ANNOTATIONS_OPTION) for word in before_command(arguments)):
         # These variables configure a gate or a monitor in the application's own container.
         environment = {name: text for name, text in environment.items() if name not in VARIABLES}
-    parsed = read_gate_arguments(arguments, environment)
+    parsed = read_gate_arguments(arguments, environment, SYNTAX.program)
     if parsed.wants_help or parsed.wants_version:
-        text = help_text(program) if parsed.wants_help else f"{GATE} {VERSION}\n"
+        text = help_text() if parsed.wants_help else f"{GATE} {VERSION}\n"
         output.write(output.STDOUT, text)
         return ExitStatus.OPEN
     if not parsed.errors and (reason := reason_to_open(parsed.options["annotations"])):
         return _open_unchecked(reason, parsed.options)
     _note_misspelled_variables(environment)
     try:
-        _check_first_word(program, parsed, environment)
+        _check_first_word(parsed, environment, follows_wait=follows_wait)
         request = read_request(
-            GATE, arguments, parsed, environment, probed=True, allows_skipping=True
+            SYNTAX.program, arguments, parsed, environment, probed=True, allows_skipping=True
         )
         root = expanded(request.root, environment, has_timeout=bool(request.options["timeout"]))
         return _wait_and_open(request._replace(root=root), arguments)
     except UsageError as error:
         return report_errors(error, parsed.options)
     except TimeoutError as error:
-        output.write(output.STDERR, f"{GATE}: {error}\n")
+        output.write(output.STDERR, f"{command_name()}: {error}\n")
         return ExitStatus.TIMED_OUT
 
 
@@ -208,9 +212,9 @@ def wait(
 
 def report_errors(error: UsageError, options: Mapping[str, Any]) -> ExitStatus:
     """Print the errors in the input, also to the termination log. Return the exit status."""
-    text = f"{GATE}: {counted(len(error.errors), 'error')} in the input\n"
+    text = f"{command_name()}: {counted(len(error.errors), 'error')} in the input\n"
     text += "".join(f"  {found}\n" for found in error.errors)
-    output.write(output.STDERR, _wrapped(text) if os.isatty(output.STDERR) else text)
+    output.write(output.STDERR, wrapped_for_terminal(text))
     TerminationLog(options["termination-log"]).write(text)
     return ExitStatus.INVALID_INPUT
 
@@ -221,32 +225,33 @@ def understand(arguments: list[str], environment: Mapping[str, str]) -> Request:
     return read_request(GATE, arguments, parsed, environment, probed=False, allows_skipping=True)
 
 
-def help_text(program: str) -> str:
+def help_text() -> str:
     """Return the text of `--help`. It also lists the schemes of installed packages."""
     import textwrap  # noqa: PLC0415 only the help needs it
 
     names = textwrap.fill(", ".join(schemes.names()), HELP_COLUMNS - 2)
     parser = SYNTAX.parser()
-    parser.usage = f"{program} {SYNTAX.usage}"
     parser.epilog = EPILOG.format(schemes=textwrap.indent(names, "  "))
     return parser.format_help()
 
 
-def _check_first_word(program: str, parsed: Arguments, environment: Mapping[str, str]) -> None:
+def _check_first_word(
+    parsed: Arguments, environment: Mapping[str, str], *, follows_wait: bool
+) -> None:
     """Raise UsageError for a first word that is probably not a host, such as a subcommand.
 
     In a pod, only print a note, because a Service may have this name.
     """
     runtime = detect_runtime(environment)
     error = foreign_start(parsed.operands)
-    if error is None and program != WAIT:
+    if error is None and not follows_wait:
         error = misplaced_subcommand(parsed, runtime)
     if error is None:
         return
     if runtime is not Runtime.POD or parsed.errors:
         raise UsageError(error)
     note = f"{error.problem}, but the gate treats it as a host name here"
-    output.write(output.STDERR, f"{GATE}: note: {note}; {error.correction}\n")
+    output.write(output.STDERR, f"{command_name()}: note: {note}; {error.correction}\n")
 
 
 def _missing_dashes(target: Target, arguments: list[str], request: Request) -> str:
@@ -271,14 +276,4 @@ def _note_misspelled_variables(environment: Mapping[str, str]) -> None:
         if similar := closest(name.removeprefix(VARIABLE_PREFIX), suffixes, 0.75):
             note = f"the gate ignores the variable {escaped(name)}"
             advice = f"did you mean {VARIABLE_PREFIX}{similar}?"
-            output.write(output.STDERR, f"{GATE}: note: {note}; {advice}\n")
-
-
-def _wrapped(text: str) -> str:
-    """Break long lines between words, for a terminal. A log keeps one line for each error."""
-    import textwrap  # noqa: PLC0415 only errors need it
-
-    wrapper = textwrap.TextWrapper(
-        HELP_COLUMNS, subsequent_indent="    ", break_long_words=False, break_on_hyphens=False
-    )
-    return "".join(f"{wrapper.fill(line)}\n" for line in text.splitlines())
+            output.write(output.STDERR, f"{command_name()}: note: {note}; {advice}\n")

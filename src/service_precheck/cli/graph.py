@@ -33,7 +33,7 @@ start. Each PATH is a file or a folder with plain YAML. - means standard input:
 
 The exit status is 0, or 2 for invalid input or a broken file.
 """
-SYNTAX = Syntax("precheck graph", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("graph", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:

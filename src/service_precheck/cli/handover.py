@@ -10,7 +10,7 @@ from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
 from service_precheck.report import output
 from service_precheck.system import signals
-from service_precheck.system.environment import child_environment
+from service_precheck.system.environment import child_environment, command_name
 from service_precheck.targets.masking import mask
 
 
@@ -22,7 +22,7 @@ def execute(command: tuple[str, ...]) -> ExitStatus:
         status, message = _explain(command[0], error)
     except ValueError:
         status, message = ExitStatus.NOT_EXECUTABLE, "an environment variable has an invalid name"
-    output.write(output.STDERR, f"service-precheck: {escaped(message)}\n")
+    output.write(output.STDERR, f"{command_name()}: {escaped(message)}\n")
     return status
 
 

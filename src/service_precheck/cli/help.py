@@ -1,71 +1,123 @@
-"""`precheck help [SCHEME|SUBCOMMAND]`: list the subcommands, or show the options of one topic."""
+"""`precheck help [WORD...]`: explain a subcommand, a scheme, a cause or an option."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
 
-from service_precheck.arguments import SUBCOMMANDS
+from service_precheck.arguments import SUBCOMMANDS, spellings
 from service_precheck.connections.kinds import ALIASES
-from service_precheck.core.errors import closest, invalid
-from service_precheck.report.scheme_help import scheme_help
-from service_precheck.targets import schemes
+from service_precheck.core import remedies
+from service_precheck.core.causes import Cause
+from service_precheck.core.errors import UsageError, closest, invalid
+from service_precheck.core.runtime import Runtime
+from service_precheck.report import help_pages
+from service_precheck.report.help_pages import Use
+from service_precheck.system.environment import detect_runtime
+from service_precheck.targets import auto, schemes
 from service_precheck.targets.advice.foreign_schemes import our_scheme
 from service_precheck.targets.groups import AUTO
 from service_precheck.targets.masking import mask
+from service_precheck.targets.target import COMMON, Option, Scheme
+from service_precheck.targets.values import choice
 
 from . import gate, subcommands
 from .syntax import Syntax
 
-OVERVIEW = """\
-Wait for the servers in the environment variables, then start your application:
-  precheck auto -- my-app
-Also log in, with the user and the password in these variables:
-  precheck 'auto#login' -- my-app
-Also require something more, such as a migration:
-  precheck 'auto#login' 'env(DATABASE_URL)#migration=42' -- my-app
-
-usage: precheck [OPTIONS] TARGET... [-- COMMAND [ARG...]]
-       precheck SUBCOMMAND [...]
-
-subcommands:
-{subcommands}
-
-`precheck help wait` explains targets, and lists the options and the schemes.
-`precheck help postgres` shows the options of a scheme, and an example.
-""".format(
-    subcommands="\n".join(
-        f"  {subcommand:12}{meaning}" for subcommand, meaning in SUBCOMMANDS.items()
-    )
+OPTIONS = (
+    Option(
+        "in",
+        choice(*Runtime),
+        "where the gate runs, for the advice about a cause (default: where this command runs)",
+    ),
 )
-DESCRIPTION = "Show the options of a SUBCOMMAND, or those of a SCHEME with an example."
-SYNTAX = Syntax("precheck help", "[SCHEME|SUBCOMMAND]", DESCRIPTION)
+DESCRIPTION = """\
+Explain each WORD, which is one of these:
+
+  a subcommand   precheck help lint
+  a scheme       precheck help postgres    (`precheck help wait` lists them)
+  a cause        precheck help refused     (`precheck help causes` lists them)
+  an option      precheck help migration
+"""
+SYNTAX = Syntax("help", "[WORD...] [OPTIONS]", DESCRIPTION, OPTIONS)
+# The page of the gate explains these, too.
+_ABOUT_GATE = ("wait", "env", "targets", "schemes")
 
 
-def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
-    """Print the help for each topic in `arguments`, or else the overview."""
-    pages = [_page(topic) for topic, _ in SYNTAX.read(arguments).operands]
-    print("\n".join(pages) if pages else OVERVIEW, end="")
+def run(arguments: list[str], environment: Mapping[str, str]) -> int:
+    """Print the page about each word, or else the overview."""
+    # In `precheck help --timeout`, the option is the word.
+    if len(arguments) == 1 and arguments[0] not in ("-h", "--help"):
+        arguments = [arguments[0].lstrip("-")]
+    parsed = SYNTAX.read(arguments)
+    # People copy words from a log, with their brackets: [refused]
+    words = [word.strip("[],.;").lower() for word, _ in parsed.operands]
+    runtime = Runtime(parsed.options["in"] or detect_runtime(environment))
+    pages = [_page(word, runtime) for word in words]
+    if not parsed.options["in"] and any(map(_depends_on_runtime, words)):
+        others = " or ".join(f"--in {other}" for other in Runtime if other is not runtime)
+        pages.append(f"If the gate runs somewhere else, add {others}.\n")
+    print("\n".join(pages) or subcommands.overview(), end="")
     return 0
 
 
-def _page(topic: str) -> str:
-    name = topic.lower().removesuffix("//").removesuffix(":")
-    if name == "wait":
-        return gate.help_text(gate.WAIT)
-    if name == AUTO:
-        from service_precheck.targets import auto  # noqa: PLC0415 the gate loads this module
+def known_words() -> list[str]:
+    """Return the words that have a page."""
+    options = (use.option.name for use in _uses())
+    return [*SUBCOMMANDS, AUTO, *schemes.names(), "causes", *Cause, *dict.fromkeys(options)]
 
-        return scheme_help(auto.SCHEME)
-    if name in SUBCOMMANDS:
-        syntax: Syntax = subcommands.load(name).SYNTAX
+
+def _page(word: str, runtime: Runtime) -> str:
+    """Return the page about a word. If it has several meanings, the first one here wins."""
+    if word in _ABOUT_GATE:
+        return gate.help_text()
+    if word in SUBCOMMANDS:
+        syntax: Syntax = subcommands.load(word).SYNTAX
         return syntax.parser().format_help()
+    if scheme := _scheme(word.removesuffix("//").removesuffix(":")):
+        return help_pages.about_scheme(scheme)
+    if word == "causes":
+        return help_pages.about_causes()
+    if word in remedies.ADVICE:
+        return remedies.text(word, runtime)
+    name = word.removeprefix("#").removesuffix("=")
+    if uses := [use for use in _uses() if _is_called(use, name)]:
+        return help_pages.about_option(uses)
+    raise _unknown(word)
+
+
+def _depends_on_runtime(word: str) -> bool:
+    return word in remedies.ADVICE and bool(remedies.ADVICE[Cause(word)].by_runtime)
+
+
+def _scheme(name: str) -> Scheme | None:
+    if name == AUTO:
+        return auto.SCHEME
     try:
-        scheme = schemes.load(name) or schemes.load(our_scheme(name))
+        return schemes.load(name) or schemes.load(our_scheme(name))
     except schemes.Unusable as error:
         problem = f"the package that adds {name}:// does not load: {error}"
         raise invalid(problem, "reinstall or uninstall that package") from None
-    if scheme is None:
-        similar = closest(name, (*SUBCOMMANDS, *schemes.names(), *ALIASES), 0.7)
-        advice = f"did you mean {similar}?" if similar else "precheck help wait lists the schemes"
-        raise invalid(f"{mask(topic)!r} is not a scheme or a subcommand", advice)
-    return scheme_help(scheme)
+
+
+def _uses() -> Iterator[Use]:
+    """Yield each option of each target and each subcommand, as far as they are installed."""
+    yield from (Use("#", option, "every target") for option in COMMON)
+    for name in (AUTO, *schemes.names()):
+        with suppress(UsageError):
+            if scheme := _scheme(name):
+                yield from (Use("#", option, name) for option in scheme.options)
+    for name in SUBCOMMANDS:
+        with suppress(UsageError):
+            syntax: Syntax = subcommands.load(name).SYNTAX
+            yield from (Use("--", option, syntax.program) for option in syntax.options)
+
+
+def _is_called(use: Use, name: str) -> bool:
+    return use.option.name == name or (use.prefix == "--" and f"-{name}" in spellings(use.option))
+
+
+def _unknown(word: str) -> UsageError:
+    similar = closest(word, (*known_words(), *ALIASES), 0.7)
+    advice = f"did you mean {similar}?" if similar else "precheck help help shows examples"
+    return invalid(f"{mask(word)!r} is not a subcommand, a scheme, a cause or an option", advice)

@@ -38,7 +38,7 @@ ports. Each PATH is a file or a folder with plain YAML. - means standard input:
 The exit status is 0 without errors (there may be warnings), 1 with errors, and
 2 for invalid input or a broken manifest. For a diagram, use precheck graph.
 """
-SYNTAX = Syntax("precheck lint", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("lint", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS)
 # The rules need these objects of a cluster, besides those that `graph` reads.
 MORE_KINDS = (
     "horizontalpodautoscalers",
@@ -59,7 +59,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     if sarif_file:
         _write(sarif_file, "".join(sarif(report)))
     for note in skip_notes(inputs.stacks):
-        print_error(f"precheck lint: {escaped(note, MAX_LINE_LENGTH)}\n")
+        print_error(f"{SYNTAX.program}: {escaped(note, MAX_LINE_LENGTH)}\n")
     print(*FORMATS[parsed.options["output"]](report), sep="\n")
     if inputs.broken:
         return UsageError.exit_status

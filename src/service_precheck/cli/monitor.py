@@ -58,7 +58,7 @@ Watch each TARGET until SIGTERM, and serve these HTTP endpoints:
   /metrics  for Prometheus
   /         a status page for people
 """
-SYNTAX = Syntax("precheck monitor", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("monitor", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
@@ -83,7 +83,7 @@ def _watch(settings: Settings, site: Site) -> int:
     runner = Runner(settings, log_change)
     if problem := _serve(runner, site):
         runner.close()
-        output.write(output.STDERR, f"precheck monitor: {problem}\n")
+        output.write(output.STDERR, f"{SYNTAX.program}: {problem}\n")
         return ExitStatus.INVALID_INPUT
     targets = counted(len(settings.targets.members), "target")
     address = host_port(site.host or "localhost", site.port)

@@ -8,7 +8,9 @@ import sys
 from contextlib import suppress
 from typing import TextIO
 
+from service_precheck.arguments import HELP_COLUMNS
 from service_precheck.core.text import safe_for_ci
+from service_precheck.report.output import STDERR
 
 # 128 plus SIGPIPE, which Windows lacks.
 BROKEN_PIPE_STATUS = 141
@@ -49,6 +51,18 @@ def print_error(text: str) -> None:
     """Write a text to standard error, unless that is full or closed."""
     with suppress(OSError):
         _write(sys.stderr, text)
+
+
+def wrapped_for_terminal(text: str) -> str:
+    """Break long lines if standard error is a terminal. A log keeps one line for each error."""
+    if not os.isatty(STDERR):
+        return text
+    import textwrap  # noqa: PLC0415 only errors need it
+
+    wrapper = textwrap.TextWrapper(
+        HELP_COLUMNS, subsequent_indent="    ", break_long_words=False, break_on_hyphens=False
+    )
+    return "".join(f"{wrapper.fill(line)}\n" for line in text.splitlines())
 
 
 def _write(stream: TextIO | None, text: str) -> None:

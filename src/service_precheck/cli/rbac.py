@@ -50,7 +50,7 @@ Print the smallest Role and RoleBinding that the kube: targets need, as YAML for
 The exit status is 1 if the lookup of a custom kind fails, and 2 for invalid
 input.
 """
-SYNTAX = Syntax("precheck rbac", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("rbac", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 DISCOVERY_TIMEOUT_SECONDS = 5.0
 
 
@@ -67,7 +67,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
             rules.append(_rule(target, namespace))
         except NotReady as error:
             print_error(
-                f"precheck rbac: cannot look up the custom kind of {target.name}: "
+                f"{SYNTAX.program}: cannot look up the custom kind of {target.name}: "
                 f"{error.verdict.seen}\n"
                 "  hint: a Role needs the resource name of the kind, which only the API server "
                 "knows; use a kubeconfig file for a cluster that has this kind\n"

@@ -15,11 +15,11 @@ import sys
 import time
 from collections.abc import Iterator
 
-from service_precheck.arguments import GATE
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.engine.state import ExitStatus, State
 from service_precheck.report import output
 from service_precheck.system import cleanup
+from service_precheck.system.environment import command_name
 from service_precheck.targets.masking import mask
 
 INTERVAL_SECONDS = 0.1
@@ -89,7 +89,7 @@ def stay(path: str, states: tuple[State, ...]) -> ExitStatus:
         for server in servers:
             if not server.is_running():
                 message = "has stopped, so the gate ends; its next start will wait again"
-                output.write(output.STDERR, f"{GATE}: {server.name} {message}\n")
+                output.write(output.STDERR, f"{command_name()}: {server.name} {message}\n")
                 return ExitStatus.FAILED
         time.sleep(INTERVAL_SECONDS)
 

@@ -7,7 +7,6 @@ from typing import Any, NamedTuple
 
 from service_precheck.arguments import (
     ANNOTATIONS_OPTION,
-    GATE,
     WAIT_FOR,
     Arguments,
     before_command,
@@ -81,7 +80,7 @@ def read_request(
     if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
         raise UsageError(suggestion)
     if errors or root is None:
-        raise UsageError(*(with_advice(errors, arguments) if program == GATE else errors))
+        raise UsageError(*(with_advice(errors, arguments) if parsed.is_gate else errors))
     return Request(parsed.options, root, parsed.command)
 
 
@@ -107,7 +106,7 @@ def _no_targets(program: str, parsed: Arguments, environment: Mapping[str, str])
     if TARGETS_VARIABLE in environment:
         sources.append(TARGETS_VARIABLE)
     alternative = f"set {TARGETS_VARIABLE}"
-    if program == GATE:
+    if parsed.is_gate:
         alternative = "add --allow-empty. --help shows examples"
     problem = f"there is no target in {' or '.join(sources)}"
     return InvalidInput(problem, f"write {program} TARGET..., or {alternative}")

@@ -3,10 +3,19 @@
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from service_precheck.arguments import FROM, GATE, Arguments, Parser, read_arguments, variable
+from service_precheck.arguments import (
+    FROM,
+    GATE,
+    GATE_OPTIONS,
+    Arguments,
+    Parser,
+    read_arguments,
+    variable,
+)
 from service_precheck.core.errors import InvalidInput, Masked, UsageError
 from service_precheck.core.text import escaped
 from service_precheck.engine.plan import expanded
+from service_precheck.system.environment import command_name
 from service_precheck.targets.groups import AUTO, Group, leaves, settings_used
 from service_precheck.targets.target import AnyOption
 
@@ -19,12 +28,18 @@ class HelpRequested(Exception):
 
 
 class Syntax(NamedTuple):
-    """A command's name and options, and the parts of its help. Lines have at most 80 columns."""
+    """A subcommand's name and options, and the parts of its help. Lines have at most 80 columns."""
 
-    program: str
+    subcommand: str
     usage: str
     description: str
     options: tuple[AnyOption, ...] = ()
+
+    @property
+    def program(self) -> str:
+        """The command as it was typed, such as `kubectl precheck why`."""
+        command = command_name()
+        return command if command == GATE else f"{command} {self.subcommand}"
 
     def parser(self) -> Parser:
         """Return the parser for the help and for completion."""
@@ -32,7 +47,7 @@ class Syntax(NamedTuple):
         parser.usage = f"{self.program} {self.usage}"
         parser.description = self.description
         parser.add_argument("-h", "--help", action="store_true", help="show this help")
-        if self.program == GATE:
+        if self.options == GATE_OPTIONS:
             parser.add_argument("--version", action="store_true", help="show the version")
         if FROM in self.options:
             parser.epilog = "$PRECHECK_TARGETS adds more targets, one per line."

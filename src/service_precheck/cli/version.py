@@ -9,7 +9,7 @@ from service_precheck.core.project import VERSION
 
 from .syntax import Syntax
 
-SYNTAX = Syntax("precheck version", "[-h]", "Print the version.")
+SYNTAX = Syntax("version", "[-h]", "Print the version.")
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:

@@ -70,7 +70,7 @@ The exit status is 0 if everything is up, and 1 if something is not. It is 2 if
 the input is invalid, if the namespace has no active workloads, or if kubectl
 cannot read the objects that the answer needs.
 """
-SYNTAX = Syntax("precheck why", "[OPTIONS] [KIND/NAME | NAME]", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("why", "[OPTIONS] [KIND/NAME | NAME]", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:

@@ -54,7 +54,7 @@ def _plain(markdown: str) -> str:
     return markdown.replace("`", "")
 
 
-# `precheck causes` lists the first sentence of each meaning.
+# `precheck help causes` lists the first sentence of each meaning.
 ADVICE = {
     Cause.NAME_NOT_FOUND: Advice(
         "The DNS server reports that this name does not exist (NXDOMAIN). A `not(...)` group "

@@ -20,6 +20,7 @@ from rich.text import Text
 
 from service_precheck.core.text import seconds
 from service_precheck.engine.state import State
+from service_precheck.system.environment import command_name
 
 from .words import MAX_EXPLAINED, brief_reason, name, shown_members, word
 
@@ -174,7 +175,7 @@ class Table:
         count = f"{self._ready_count} of {len(self._states)} ready"
         if self._columns < MIN_HEADING_COLUMNS:
             return f"{count}, {waited}"
-        heading = f"service-precheck: {count} after {waited}"
+        heading = f"{command_name()}: {count} after {waited}"
         if timeout is None:
             return heading
         return f"{heading}, gives up in {seconds(max(0, round(timeout - self._waited)))}"

@@ -15,7 +15,7 @@ from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import escaped, seconds
 from service_precheck.core.verdict import NO_ANSWER
 from service_precheck.engine.state import ExitStatus, Outcome, State, blocking, unready_optional
-from service_precheck.system.environment import detect_runtime
+from service_precheck.system.environment import command_name, detect_runtime
 from service_precheck.targets.groups import GroupKind
 
 from . import suffix
@@ -225,17 +225,17 @@ def ended_by(number: int) -> str:
 def advice(outcome: Outcome) -> str:
     """Return a line that tells first-time users where to read more."""
     causes = dict.fromkeys(state.cause for state in leaves(blocking(outcome.states)) if state.cause)
-    action = _causes_command(*causes)
+    action = _help_command(*causes)
     if not blocking(outcome.states):
         action = "raise --timeout, because the gate checks targets once more before it opens"
     if outcome.status is ExitStatus.RESTART:
         action = "correct the Secret or the account; the kubelet restarts the gate on its own"
-    return f"service-precheck exits with status {outcome.status}. What to do: {action}"
+    return f"{command_name()} exits with status {outcome.status}. What to do: {action}"
 
 
-def _causes_command(*causes: Cause) -> str:
+def _help_command(*causes: Cause) -> str:
     """Return the command that explains these causes."""
-    command = " ".join(("precheck causes", *causes))
+    command = " ".join(("precheck help", *causes))
     # People read a pod's log, and run the command, on another machine.
     return f"{command} --in pod" if detect_runtime() is Runtime.POD else command
 
@@ -249,7 +249,7 @@ def remedy(state: State) -> str:
         return ""
     if state.verdict.hint:
         return state.verdict.hint
-    command = _causes_command(state.cause)
+    command = _help_command(state.cause)
     if state.cause in _FIRST_STEPS:
         return f"{_FIRST_STEPS[state.cause]}; for more, run `{command}`"
     return f"to see what to check, run `{command}`"

@@ -11,6 +11,13 @@ from service_precheck.core.runtime import Runtime
 HAS_UNIX_SOCKETS = HAS_JOB_CONTROL = CAN_RUN_MONITOR = sys.platform != "win32"
 # Docker and Podman create these files in each container.
 CONTAINER_FILES: tuple[str, ...] = ("/.dockerenv", "/run/.containerenv")
+_COMMANDS = {"service-precheck": "service-precheck", "kubectl-precheck": "kubectl precheck"}
+
+
+def command_name() -> str:
+    """Return the command that was typed, with which our messages start."""
+    program = os.path.basename(sys.argv[0]).removesuffix(".exe")
+    return _COMMANDS.get(program, "precheck")
 
 
 def detect_runtime(variables: Mapping[str, str] = os.environ) -> Runtime:

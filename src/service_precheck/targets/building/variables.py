@@ -96,7 +96,7 @@ class Variables:
             if not reason:
                 continue
             problem = f"the environment variable {name} {reason}"
-            advice = "set it before service-precheck starts"
+            advice = "set it before the gate starts"
             if not is_usual_name(name):
                 problem = f"the variable that #{option.name}= names {reason}"
                 advice = f"write #{option.name}=NAME"

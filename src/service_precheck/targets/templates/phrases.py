@@ -114,6 +114,6 @@ def _reject_other_spellings(written: str) -> None:
         raise invalid("the reference to a variable is not valid", advice, part=misspelt[0])
     if found:
         problem = "the target contains a shell variable that was not expanded"
-        advice = "write env(NAME), which service-precheck replaces itself"
+        advice = "write env(NAME), which the gate replaces itself"
         corrected = re.sub(r"\$\{?(\w+)\}?", r"env(\1)", written)
         raise UsageError(InvalidInput(problem, advice, part=found[0], corrected=corrected))

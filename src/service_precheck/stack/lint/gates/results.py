@@ -48,6 +48,6 @@ def _remedy(start: IncompleteStart) -> str:
         ways.append("remove the target")
     causes = " ".join(dict.fromkeys(line.cause for line in start.skipped if line.cause))
     return (
-        f"the server may be back; if not, precheck causes {causes} --in pod says what to correct; "
+        f"the server may be back; if not, precheck help {causes} --in pod says what to correct; "
         f"if the application does not need the server, {', or '.join(ways)}"
     )

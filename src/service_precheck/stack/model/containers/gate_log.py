@@ -131,7 +131,7 @@ def read_errors(log: str) -> list[str]:
     """Return the indented lines below a heading that starts with the name of the gate."""
     heading, *rows = log.split("\n")
     indented = takewhile(lambda row: row.startswith("  "), rows)
-    return list(indented) if heading.startswith(f"{GATE}: ") else []
+    return list(indented) if heading.startswith((f"{GATE}: ", "precheck: ")) else []
 
 
 def _of_gate(row: str) -> Iterator[GateLine]:

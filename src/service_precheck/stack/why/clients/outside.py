@@ -48,7 +48,7 @@ def _elsewhere(waiter: LiveWaiter, attempt: FailedAttempt, where: str) -> Diagno
     name = attempt.target.where()
     command = f"precheck check {shlex.quote(name)}"
     if attempt.cause:
-        command = f"precheck causes {attempt.cause} --in pod"
+        command = f"precheck help {attempt.cause} --in pod"
     return waiter.blame(CauseKind.OUTSIDE, f"{name}, {where}, {meaning(attempt.cause)}", command)
 
 

@@ -66,7 +66,7 @@ class LiveWaiter:
         `node` is None if we know only the name.
         """
         sentence = self._sentence(name, cause, node)
-        command = f"precheck causes {cause} --in pod"
+        command = f"precheck help {cause} --in pod"
         if cause is Cause.STARTING:
             return Diagnosis(CauseKind.STARTING, sentence, (), command)
         return self.blame(CauseKind.DEPENDENCY, sentence, command)

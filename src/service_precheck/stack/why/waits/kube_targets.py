@@ -180,7 +180,7 @@ class KubeTarget:
         if cause not in OF_OBJECTS:
             sentence = f"{self._waiter.name} cannot read {self._name} from the API server"
             return self._waiter.blame(
-                CauseKind.DEPENDENCY, sentence, f"precheck causes {cause} --in pod"
+                CauseKind.DEPENDENCY, sentence, f"precheck help {cause} --in pod"
             )
         if self._is_ready():
             return self._waiter.just_ready(self._name)

@@ -32,7 +32,7 @@ def _blocker(waiter: LiveWaiter, step: Step) -> Blocker:
         sentence = f"a migration of {step.target} has failed"
         advice = "then repair it with your migration tool, and run it again"
         return waiter.blame(
-            CauseKind.DEPENDENCY, sentence, "precheck causes migration-failed --in pod", advice
+            CauseKind.DEPENDENCY, sentence, "precheck help migration-failed --in pod", advice
         )
     if job:
         return _despite_success(waiter, step, job)

@@ -11,7 +11,7 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError
 from django.db import DEFAULT_DB_ALIAS, connections
 
-from service_precheck.arguments import GATE, GATE_OPTIONS, read_gate_arguments
+from service_precheck.arguments import GATE_OPTIONS, read_gate_arguments
 from service_precheck.cli import gate
 from service_precheck.core.errors import UsageError
 from service_precheck.engine.plan import expanded
@@ -72,7 +72,7 @@ def _wait(options: Mapping[str, Any]) -> ExitStatus:
     except UsageError as error:
         return gate.report_errors(error, parsed.options)
     for note in project.notes:
-        output.write(output.STDERR, f"{GATE}: note: {note}\n")
+        output.write(output.STDERR, f"precheck: note: {note}\n")
     if options["migrations"]:
         check = partial(check_migrations, options["database"])
         project.targets.append(as_target(check, "migrations"))

@@ -1,8 +1,12 @@
-"""Describe a scheme and its options, for `precheck help`."""
+"""The pages of `precheck help` about schemes, options and the list of causes."""
 
 import shlex
+from collections import defaultdict
+from collections.abc import Iterable
 from textwrap import fill
+from typing import NamedTuple
 
+from service_precheck.core import remedies
 from service_precheck.targets.options.security import TLS_OPTIONS
 from service_precheck.targets.target import AnyOption, Scheme
 from service_precheck.targets.values import FLAG
@@ -19,7 +23,33 @@ SHARED = {
 }
 
 
-def scheme_help(scheme: Scheme) -> str:
+class Use(NamedTuple):
+    """An option, the `#` or `--` before its name, and the targets or the command that have it."""
+
+    prefix: str
+    option: AnyOption
+    owner: str
+
+
+def about_causes() -> str:
+    """Return the list of all causes, each with the first sentence of its meaning."""
+    rows = []
+    for cause, advice in remedies.ADVICE.items():
+        summary = advice.meaning.replace("`", "").split(". ")[0].removesuffix(".")
+        rows.append(_row(cause, summary))
+    return "\n".join(rows) + "\n"
+
+
+def about_option(uses: Iterable[Use]) -> str:
+    """Return the page about the options with one name. Owners with the same text share it."""
+    owners: dict[str, list[str]] = defaultdict(list)
+    for use in uses:
+        owners[_option_row(use.option, use.prefix)].append(use.owner)
+    parts = (f"{_wrapped('for ' + ', '.join(names))}:\n{row}\n" for row, names in owners.items())
+    return "\n".join(parts)
+
+
+def about_scheme(scheme: Scheme) -> str:
     """Return the page about a scheme. Only the example may be wider than `COLUMNS`."""
     facts = f"Ready proves that {scheme.proves}. It does not prove {scheme.not_proves}."
     if scheme.port:
@@ -28,7 +58,7 @@ def scheme_help(scheme: Scheme) -> str:
     own = f"options of {scheme.name}://" if scheme.common else "options"
     rows: dict[str, list[str]] = {heading: [] for heading in (own, *SHARED)}
     for option in scheme.options:
-        rows[_heading(option) or own].append(_row(option))
+        rows[_heading(option) or own].append(_option_row(option, "#"))
     parts += ["\n".join((heading, *lines)) for heading, lines in rows.items() if lines]
     if common := ", ".join(f"#{option.name}" for option in scheme.common):
         parts.append(_wrapped(f"Every target also has {common}."))
@@ -42,14 +72,18 @@ def _heading(option: AnyOption) -> str | None:
     return next((head for head, names in SHARED.items() if option.name in names.split()), None)
 
 
-def _row(option: AnyOption) -> str:
-    usage, meaning = f"  #{option.name}", option.meaning
+def _option_row(option: AnyOption, prefix: str) -> str:
+    usage, meaning = f"  {prefix}{option.name}", option.meaning
     if option.kind is not FLAG:
         usage += f"={option.kind.shape}"
         if default := option.default_text():
             meaning += f" (default: {default})"
     if option.many:
         meaning += " (repeatable)"
+    return _row(usage, meaning)
+
+
+def _row(usage: str, meaning: str) -> str:
     text = _wrapped(meaning, " " * INDENT)
     if len(usage) + 2 > INDENT:
         return f"{usage}\n{text}"
