@@ -68,7 +68,7 @@ test-all: test-fast check $(TEST_SUITES:%=test-%) ## run all checks and suites (
 ##@ Other tasks:
 
 .PHONY: demo
-demo: .venv/package.stamp ## watch a gate wait for services that start one by one
+demo: .venv/package.stamp ## watch a gate wait for a database that is being set up
 	@$(BIN)/precheck demo $(ARGS)
 
 .PHONY: site

@@ -92,7 +92,7 @@ def test_modules_load(bare: Environment) -> None:
     done = bare.run("python", "-c", IMPORT_ALL)
     assert done.status == 0, done.stderr
     assert set(done.stdout.split()) == {
-        *("cli.completion", "cli.demo", "cli.demo_services", "cli.graph", "cli.lint"),
+        *("cli.completion", "cli.graph", "cli.lint"),
         *("cli.stacks", "cli.why"),
         *("kubernetes.kubeconfig", "kubernetes.kubeconfig_fields", "net.yaml"),
         *("report.display", "report.live", "report.table"),
@@ -141,7 +141,7 @@ def test_each_subcommand(bare: Environment) -> None:
             if done.status != 0:
                 assert (done.status, CLI in done.stderr) == (2, True), done.stderr
                 refused.add(name)
-    assert refused == {"completion", "demo", "graph", "lint", "why"}
+    assert refused == {"completion", "graph", "lint", "why"}
 
 
 @pytest.mark.parametrize(

@@ -307,10 +307,11 @@ def test_the_demo_opens(gate: list[str], cli: list[str], tmp_path: Path) -> None
     """`precheck demo` starts the gate with the same Python, so this gate also runs as on macOS."""
     python = tmp_path / "python"
     # Replace `python -P -m service_precheck`.
-    python.write_text(f'#!/bin/sh\nshift 3\nexec {shlex.join(gate)} "$@"\n')
+    start = f'[ "$1" = -P ] || exec {sys.executable} "$@"'
+    python.write_text(f'#!/bin/sh\n{start}\nshift 3\nexec {shlex.join(gate)} "$@"\n')
     python.chmod(0o755)
     change = f"import sys; sys.executable = {str(python)!r}\n"
     command = [*cli[:-1], change + cli[-1]]
-    done = run("demo", "--duration", "1s", command=command)
+    done = run("demo", command=command)
     assert done.status == 0, done.stderr
-    assert "all 4 dependencies are ready" in done.stderr
+    assert "my-app: started" in done.stdout

@@ -32,7 +32,6 @@ import yaml
 from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, spellings, variable
 from service_precheck.cli import (
     check,
-    demo,
     explain,
     graph,
     lint,
@@ -65,7 +64,6 @@ SUBCOMMAND_OPTIONS = {
     "monitor": monitor.OPTIONS,
     "graph": graph.OPTIONS,
     "rbac": rbac.OPTIONS,
-    "demo": demo.OPTIONS,
 }
 
 

@@ -72,7 +72,7 @@ jobs:
         env:
           TESTS: tests/test_macos.py tests/targets tests/engine/test_gate.py tests/net/test_tls.py
       # Try the commands as they are installed.
-      - run: .venv/bin/service-precheck localhost -- .venv/bin/precheck demo --duration 4s
+      - run: .venv/bin/service-precheck localhost -- .venv/bin/precheck demo
 
   # `make test SUITE=wine` runs the same tests under Wine.
   laptop:

@@ -277,11 +277,11 @@ def test_lint_reads_manifests(start: Start) -> None:
 
 @pytest.mark.smoke
 def test_demo_runs(start: Start, tmp_path: Path) -> None:
-    """The demo works with a writable /tmp. It uses most of our libraries."""
+    """The demo works with a writable /tmp."""
     scratch = tmp_path / "tmp"
     scratch.mkdir()
     scratch.chmod(0o1777)
-    with start("demo", "--duration=4s", entrypoint=["precheck"], files={"/tmp": scratch}) as demo:
+    with start("demo", entrypoint=["precheck"], files={"/tmp": scratch}) as demo:
         done = demo.wait()
     assert done.status == 0, done
 

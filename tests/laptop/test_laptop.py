@@ -128,8 +128,8 @@ def test_what_windows_lacks() -> None:
 
 
 def test_subcommands() -> None:
-    """The demo also covers TLS and DNS. Pipes contain UTF-8."""
-    run(PRECHECK, "demo", "--duration=2s")
+    """The demo also covers a login. Pipes contain UTF-8."""
+    run(PRECHECK, "demo")
     run(PRECHECK, "explain", SERVERS[0])
     run(PRECHECK, "graph", str(ROOT / "examples/kubernetes"))
     pod = (

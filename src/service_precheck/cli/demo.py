@@ -1,9 +1,8 @@
-"""`precheck demo`: show a real gate, in a child process, that waits for four real services."""
+"""`precheck demo`: show a real gate, in a child process, that waits for a scripted database."""
 
 from __future__ import annotations
 
 import re
-import shlex
 import signal
 import subprocess
 import sys
@@ -14,34 +13,38 @@ from contextlib import suppress
 from pathlib import Path
 
 from service_precheck.core.errors import invalid
-from service_precheck.core.text import seconds
 from service_precheck.report import output
 from service_precheck.system import threads
-from service_precheck.targets.target import Option
-from service_precheck.targets.values import DURATION
 
-from .demo_services import Services
+from .demo_database import LOGGED_IN, NO_USER, STARTING, Database
 from .syntax import Syntax
 
-OPTIONS = (Option("duration", DURATION, "how long the services need to start", 14.0),)
 DESCRIPTION = """\
-Start four services on 127.0.0.1, one after another, and a gate that waits for
-them. The demo needs no special rights, and leaves no files behind.
+Show a gate that waits for a database, which is down, then starts, and then gets
+its user. The demo takes 15 seconds, and needs no special rights.
 """
-SYNTAX = Syntax("demo", "[OPTIONS]", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("demo", "[-h]", DESCRIPTION)
+INTRODUCTION = """\
+The database is down, then it starts, and then it still lacks the user "app".
+The gate is real. The database is a script that sends PostgreSQL's replies.
+
+$ export DATABASE_URL={url}
+$ precheck 'auto#login' -- my-app
+"""
+MY_APP = (sys.executable, "-c", "print('my-app: started, and my database works')")
 # The gate gets only the variables for Python and the terminal. `auto` must not find the user's
 # own servers.
 INHERITED = re.compile(r"PYTHON|LC_|(DY)?LD_|(PATH|HOME|APPDATA|SYSTEMROOT|TERM|LANG|NO_COLOR)$")
+# People can read each reason in this many seconds. A hint appears after five.
+READING_SECONDS = 3.0
 POLL_SECONDS = 0.05
 EXIT_TIMEOUT_SECONDS = 5.0
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Run the demo. Return the gate's exit status, or 128 + N after signal N."""
-    parsed = SYNTAX.read(arguments)
-    if parsed.operands:
-        advice = "write precheck demo [--duration DURATION]"
-        raise invalid("the demo takes no targets", advice)
+    if SYNTAX.read(arguments).operands:
+        raise invalid("the demo takes no targets", "write precheck demo")
     output.find_closed_descriptors()
     # The handlers only note a signal. An exception while the gate starts would leave it running.
     signals: list[int] = []
@@ -53,41 +56,39 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         problem = "there is no folder for temporary files"
         raise invalid(problem, "set TMPDIR to a writable folder") from None
     with temporary as folder:
-        return _show(Services(Path(folder)), parsed.options["duration"], environment, signals)
+        return _show(Path(folder, "termination-log"), environment, signals)
 
 
-def _show(
-    services: Services, duration: float, environment: Mapping[str, str], signals: Sequence[int]
-) -> int:
-    """Start the services and the gate, and wait until it exits or `signals` has an item."""
-    # If the demo is killed, this timeout ends the gate.
-    arguments = [*services.targets(), f"--timeout={duration + 60:.0f}s"]
-    shown = " \\\n    ".join(map(shlex.quote, arguments))
-    settings = " ".join(f"{name}={value}" for name, value in services.settings().items())
-    output.write(
-        output.STDOUT,
-        f"Four services on 127.0.0.1 become ready within {seconds(duration)}.\n"
-        f"This gate waits for them:\n\n  export {settings}\n  precheck {shown}\n\n",
-    )
-    # Leave the termination log of a pod alone.
-    arguments.append(f"--termination-log={services.folder / 'no-termination-log'}")
+def _show(log: Path, environment: Mapping[str, str], signals: Sequence[int]) -> int:
+    """Start the database and the gate, and wait until it exits or `signals` has an item."""
+    database = Database()
+    url = f"postgres://app:secret@127.0.0.1:{database.server_address[1]}/shop"
+    output.write(output.STDOUT, INTRODUCTION.format(url=url))
     variables = {name: environment[name] for name in environment if INHERITED.match(name)}
-    variables |= services.settings()
-    command = [sys.executable, "-P", "-m", "service_precheck", *arguments]
+    variables |= {"DATABASE_URL": url, "PRECHECK_TERMINATION_LOG": str(log)}
+    log.touch()
+    command = [sys.executable, "-P", "-m", "service_precheck", "auto#login", "--", *MY_APP]
     gate = subprocess.Popen(command, env=variables)
-    threads.spawn(lambda: services.start(duration), "demo")
+    threads.spawn(lambda: _play(database, log), "demo")
     while gate.poll() is None and not signals:
         time.sleep(POLL_SECONDS)
     if signals:
         _stop(gate, signals[0])
         return 128 + signals[0]
-    if gate.returncode == 0 and services.ready_at:
-        delay = time.monotonic() - services.ready_at
-        print(
-            "\nThe gate showed why each service was not ready. It opened with exit status 0,\n"
-            f"{delay * 1000:.0f} ms after the last service became ready."
-        )
     return gate.returncode
+
+
+def _play(database: Database, log: Path) -> None:
+    """Take the database through its states. Even a slow gate sees each of them."""
+    with suppress(OSError):
+        while not log.stat().st_size:
+            time.sleep(POLL_SECONDS)
+    time.sleep(READING_SECONDS)
+    database.reply(STARTING)
+    time.sleep(READING_SECONDS)
+    database.reply(NO_USER)
+    time.sleep(2 * READING_SECONDS)
+    database.reply(LOGGED_IN)
 
 
 def _stop(gate: subprocess.Popen[bytes], number: int) -> None:
