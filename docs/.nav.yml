@@ -27,7 +27,40 @@ nav:
       - A workload is not ready: guides/why.md
       - Runbook for pods: guides/runbook.md
       - reference/causes.md
-  - Supported services: schemes
+  - Supported services:
+      - schemes/index.md
+      - Databases:
+          - schemes/postgresql.md
+          - schemes/mysql.md
+          - schemes/mongodb.md
+          - schemes/sql.md
+          - schemes/cassandra.md
+          - schemes/clickhouse.md
+          - schemes/elasticsearch.md
+          - schemes/influxdb.md
+      - Caches and queues:
+          - schemes/redis.md
+          - schemes/memcached.md
+          - schemes/kafka.md
+          - schemes/amqp.md
+          - schemes/nats.md
+          - schemes/mqtt.md
+      - Infrastructure:
+          - schemes/kube.md
+          - schemes/s3.md
+          - schemes/etcd.md
+          - schemes/zookeeper.md
+          - schemes/temporal.md
+          - schemes/others.md
+      - Any service:
+          - schemes/dns.md
+          - schemes/tcp.md
+          - schemes/http.md
+          - schemes/grpc.md
+          - schemes/tls.md
+          - schemes/unix.md
+          - schemes/file.md
+          - schemes/exec.md
   - Reference:
       - reference/targets.md
       - reference/auto.md
