@@ -124,18 +124,22 @@ def test_the_likely_namespace(host: str, namespace: str, guess: str) -> None:
 
 
 def test_diagrams() -> None:
-    """Equal names get separate boxes, and a name cannot end its label."""
+    """Equal names get separate boxes, a name cannot end its label, and a legend follows."""
     twin = workload("b") | {"metadata": {"name": "b", "namespace": 'x"]'}}
     graphs = [graph(*app("a", "redis://b:80"), *app("b"), twin)]
+    legend = "thick arrow: waits for; cylinder: database, cache or queue"
     assert list(map(str.strip, drawing.mermaid(graphs)))[1:] == [
         'n0["a"]',
         'n1[("default/deployment/b")]',
         'n2["x#34;]/deployment/b"]',
         "n0 ==> n1",
+        f'legend["{legend}"]',
+        "style legend fill:none,stroke:none",
     ]
-    assert list(map(str.strip, drawing.dot(graphs)))[-3:-1] == [
+    assert list(map(str.strip, drawing.dot(graphs)))[-4:-1] == [
         'n2 [label="x&#34;]/deployment/b", shape=box]',
         'n0 -> n1 [label="", penwidth=2.5]',
+        f'label="{legend}"; fontname=Helvetica; fontsize=10',
     ]
 
 

@@ -51,9 +51,13 @@ class Arrow:
 
 
 class Diagram:
-    """Arrows with their boxes, and further boxes. The first mention of a box sets its look."""
+    """Arrows with their boxes, and further boxes. The first mention of a box sets its look.
 
-    def __init__(self, boxes: Iterable[Box], arrows: Iterable[Arrow]) -> None:
+    The `legend` is a line of text that explains the looks.
+    """
+
+    def __init__(self, boxes: Iterable[Box], arrows: Iterable[Arrow], legend: str = "") -> None:
+        self._legend = legend
         self._arrows = list(dict.fromkeys(arrows))
         ends = (box for arrow in self._arrows for box in (arrow.start, arrow.end))
         self._ids = {box: f"n{at}" for at, box in enumerate(dict.fromkeys((*boxes, *ends)))}
@@ -70,6 +74,9 @@ class Diagram:
             if arrow.label:
                 line += f"|{_quoted(arrow.label, '#')}|"
             yield f"    {self._ids[arrow.start]} {line} {self._ids[arrow.end]}"
+        if self._legend:
+            yield f"    legend[{_quoted(self._legend, '#')}]"
+            yield "    style legend fill:none,stroke:none"
 
     def dot(self) -> Iterator[str]:
         """Yield the lines of a graph for Graphviz."""
@@ -83,6 +90,8 @@ class Diagram:
         for arrow in self._arrows:
             look = f"label={_quoted(arrow.label, '&#')}, {arrow.line.dot}"
             yield f"    {self._ids[arrow.start]} -> {self._ids[arrow.end]} [{look}]"
+        if self._legend:
+            yield f"    label={_quoted(self._legend, '&#')}; fontname=Helvetica; fontsize=10"
         yield "}"
 
 

@@ -30,7 +30,21 @@ def _diagram(graphs: list[Graph]) -> Diagram:
         boxes += _boxes(graph, suffix)
         for dependency in graph.dependencies:
             arrows += _arrows(dependency, graph, suffix)
-    return Diagram(boxes, arrows)
+    return Diagram(boxes, arrows, _legend(boxes, arrows))
+
+
+def _legend(boxes: list[Box], arrows: list[Arrow]) -> str:
+    """Return the meaning of each look that appears in the diagram."""
+    lines = {arrow.line for arrow in arrows}
+    meanings = {
+        "thick arrow: waits for": Line.THICK in lines,
+        "thin arrow: uses": Line.PLAIN in lines,
+        "dotted arrow: sends telemetry to": Line.DOTTED in lines,
+        "?: may use": any(arrow.label for arrow in arrows),
+        "cylinder: database, cache or queue": any(box.shape is Shape.CYLINDER for box in boxes),
+        "red: in a deadlock": any(box.is_marked for box in boxes),
+    }
+    return "; ".join(meaning for meaning, appears in meanings.items() if appears)
 
 
 def _boxes(graph: Graph, suffix: str) -> Iterator[Box]:
