@@ -110,3 +110,11 @@ def test_members_of_groups() -> None:
     assert "b <b>down</b>: <p>refused &lt;it&gt; <b>[refused]</b></p>" in " ".join(page.split())
     assert "Hint: start b" in page
     assert "<summary>gone</summary>" in page
+
+
+@pytest.mark.parametrize("hint", ["", "run `precheck help alarm`"])
+def test_commands_in_hints_are_code(hint: str) -> None:
+    """The page shows no backticks, neither in a probe's hint nor in the general advice."""
+    state = leaf("db", Cause.ALARM, "full", hint=hint)
+    page = render(Health((Dependency(state, condition=Condition.DOWN),)))
+    assert "run <code>precheck help alarm</code>" in page
