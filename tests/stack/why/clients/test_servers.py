@@ -97,14 +97,16 @@ def test_the_secret_of_a_discovered_login(target: str, host: str) -> None:
             for name, secret in secrets.items()
         ),
     ]
-    sentence = ask(snapshot, "web").cause.sentence
-    assert sentence.endswith("; the password in DB_PASSWORD comes from secret/login")
+    cause = ask(snapshot, "web").cause
+    assert cause.sentence.endswith("; the password in DB_PASSWORD comes from secret/login")
+    assert cause.command.startswith("kubectl describe secret/login")
+    assert objects_in(ask(snapshot, "web").advice) == ["deployment/web"]
 
 
 def test_the_secrets_of_a_refused_login() -> None:
     """The advice names the Secrets of both sides.
 
-    Only a side with variables from them needs a restart.
+    It never offers to restart the server, which would keep its old passwords.
     """
     snapshot = waiting_for_api("http://api:80/health: no [auth-refused]")
     gate = snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]
@@ -112,6 +114,7 @@ def test_the_secrets_of_a_refused_login() -> None:
     spec = snapshot.manifest("Pod", "api")["spec"]
     spec["volumes"] = [{"name": "users", "secret": {"secretName": "users"}}]
     spec["containers"][0]["volumeMounts"] = [{"name": "users"}]
+    spec["containers"][0]["envFrom"] = [{"secretRef": {"name": "users"}}]
     advice = ask(snapshot, "web").advice
     client, server = ["deployment/web", "secret/login"], ["deployment/api", "secret/users"]
     assert objects_in(advice) == [*client, *server, "deployment/web"]

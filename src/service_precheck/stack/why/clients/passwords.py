@@ -5,7 +5,6 @@ from dataclasses import replace
 from service_precheck.stack.model.api.sources import SourceKind
 from service_precheck.stack.model.containers.gates import GateCall, gate
 from service_precheck.stack.model.containers.guesses import is_inferred, password_variable
-from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.why.answer.steps import Diagnosis
 from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.pods import settings
@@ -17,13 +16,26 @@ from .waiter import LiveWaiter
 
 
 def with_password_source(waiter: LiveWaiter, target: Target, refusal: Diagnosis) -> Diagnosis:
-    """Return a diagnosis whose sentence also says where the gate gets the password."""
+    """Return a diagnosis that names the source of the password, and advises to correct it."""
     container = waiter.container.resolved(waiter.cluster.stack)
     call = gate(container)
     if not waiter.container.is_gate or not _uses_settings(call, target):
         return refusal
-    source = _source(container, target)
-    return replace(refusal, sentence=f"{refusal.sentence}; {source}") if source else refusal
+    variable = container.declarations.get(password_variable(container, target.host))
+    if variable and variable.source:
+        sources = [str(variable.source)]
+        clause = f"the password in {variable.name} comes from {variable.source}"
+    elif sources := settings.of_variables([container.spec], SourceKind.SECRET):
+        clause = f"the password probably comes from {listed(sources, 'or')}"
+    else:
+        return refusal
+    restart = settings.way_to_restart(waiter.cluster, waiter.workload)
+    return replace(
+        refusal,
+        sentence=f"{refusal.sentence}; {clause}",
+        command=waiter.cluster.command(waiter.pod.namespace, f"describe {' '.join(sources)}"),
+        advice=f"correct the password or create the user, then {restart}",
+    )
 
 
 def _uses_settings(call: GateCall, target: Target) -> bool:
@@ -32,12 +44,3 @@ def _uses_settings(call: GateCall, target: Target) -> bool:
     if at_host := [leaf for leaf in written if leaf.host == target.host]:
         return any(map(is_inferred, at_host))
     return bool(call.hidden_urls or (call.auto and call.auto[LOGIN]))
-
-
-def _source(container: ResolvedContainer, target: Target) -> str:
-    """Return a clause that names one Secret if the spec shows it, or else all that may have it."""
-    variable = container.declarations.get(password_variable(container, target.host))
-    if variable and variable.source:
-        return f"the password in {variable.name} comes from {variable.source}"
-    secrets = settings.of_variables([container.spec], SourceKind.SECRET)
-    return f"the password probably comes from {listed(secrets, 'or')}" if secrets else ""

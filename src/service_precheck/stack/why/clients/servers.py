@@ -176,7 +176,8 @@ def _blame_both(
     to_restart = []
     if settings.of_variables([waiter.container.spec], *client_kinds):
         to_restart.append(waiter.workload)
-    if settings.of_variables([server.spec], *server_kinds):
+    # A database reads its passwords only at its first start, so a restart would not change them.
+    if not client_kinds and settings.of_variables([server.spec], *server_kinds):
         to_restart.append(owner)
 
     advice = Edit(f"{cluster.called(owner)} is ready, so compare the target", waiter.workload)

@@ -68,11 +68,12 @@ def restart_advice(cluster: Cluster, users: list[Workload]) -> str:
     """Return the end of advice to change a source of the variables of `users`, or ""."""
     if not users:
         return ""
-    ways = [_way_to_restart(cluster, user) for user in dict.fromkeys(users)]
+    ways = [way_to_restart(cluster, user) for user in dict.fromkeys(users)]
     return f"; variables keep their old values until the pods restart: {listed(ways, 'or')}"
 
 
-def _way_to_restart(cluster: Cluster, workload: Workload) -> str:
+def way_to_restart(cluster: Cluster, workload: Workload) -> str:
+    """Return the command or the advice that gives a workload new pods."""
     if workload.traits.restart:
         return cluster.restart_command(workload)
     return f"recreate {workload}"
