@@ -100,7 +100,7 @@ def test_a_target_instead_of_a_subcommand_runs_the_gate(words: tuple[str, ...]) 
 @pytest.mark.parametrize("host", ["cache", "mongo", "monitoring"])
 def test_a_host_that_resembles_a_subcommand_runs_the_gate(host: str) -> None:
     """A word is a misspelt subcommand only if it is one edit away from the subcommand."""
-    assert precheck(host, "x:99999").stderr.startswith("service-precheck: 1 error in the input")
+    assert precheck(host, "x:99999").stderr.startswith("precheck: 1 error in the input")
 
 
 @pytest.mark.slow
@@ -108,7 +108,7 @@ def test_errors_in_a_target_are_those_of_the_gate() -> None:
     """A word with a dot, colon or slash is never a subcommand, even if it is wrong."""
     done = precheck("check:x")
     assert done.status == 2
-    assert done.stderr.startswith("service-precheck: 1 error in the input")
+    assert done.stderr.startswith("precheck: 1 error in the input")
 
 
 @pytest.mark.slow
@@ -226,7 +226,7 @@ def test_a_missing_subcommand(line: str, replacement: str) -> None:
     done = precheck(*line.split())
     assert (done.status, done.stdout) == (2, "")
     assert replacement in done.stderr
-    assert f"dns://{line.split()[0]}" in done.stderr
+    assert f"dns://{line.split(maxsplit=1)[0]}" in done.stderr
 
 
 def test_a_subcommand_in_a_container() -> None:

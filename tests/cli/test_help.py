@@ -119,7 +119,7 @@ def test_errors_name_the_typed_command(
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("command", "name"), [(CLI, "precheck"), (GATE, "service-precheck")])
-@pytest.mark.parametrize("arguments", ["db --bogus", "localhost -- nonesuch", "localhost:1 -t 1"])
+@pytest.mark.parametrize("arguments", ["db --bogus", "localhost -- nonesuch", "file:///a file:///b -t 1"])
 def test_the_gate_names_the_typed_command(command: list[str], name: str, arguments: str) -> None:
     """No message of `precheck` mentions `service-precheck`, which the user may not know."""
     errors = run(*arguments.split(), command=command).stderr
@@ -155,12 +155,23 @@ def test_the_three_steps(file: str) -> None:
         ("postgres://app@db/shop#table=users,orders", "#table=users#table=orders"),
         ("--env DATABASE_URL", "env(DATABASE_URL)"),
         ("--env-file .env", "auto#file=.env"),
+        ("auto --dry-run", "precheck explain auto"),
+        ("auto#role=primary", "env(DATABASE_URL)#role=primary"),
+        ("auto#file=.env env(REDIS_URL)", "env() reads no files"),
+        ("DATABASE_URL", "write env(DATABASE_URL)"),
+        ("any(cache,DATABASE_URL)", "write env(DATABASE_URL)"),
     ],
 )
 def test_first_guesses(guess: str, form: str, capsys: Capture) -> None:
     """The error shows the right form."""
-    assert dispatch.run(["check", *guess.split()], {}) == 2
+    assert dispatch.run(["check", *guess.split()], {"DATABASE_URL": "postgres://db"}) == 2
     assert form in capsys.readouterr().err
+
+
+def test_a_file_in_place_of_a_format() -> None:
+    """`graph` shows how to get a picture."""
+    done = call("graph", "-o", "graph.svg", "-")
+    assert (done.status, "| dot -Tsvg" in done.stderr) == (2, True)
 
 
 def test_the_file_option_of_kubectl(capsys: Capture) -> None:

@@ -15,7 +15,7 @@ from service_precheck.cli import gate
 from service_precheck.library import look, parsed
 from service_precheck.targets.building import guessed
 from service_precheck.targets.target import TIMEOUT
-from tests.helpers.attempts import ask_auto
+from tests.helpers.attempts import ask_auto, ask_with
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.ports import free_port
@@ -60,6 +60,14 @@ def test_only_evidence_keeps_the_gate_closed(behaviour: Behaviour, cause: str | 
     assert verdict.cause == cause
     assert verdict.ready or "add #ignore=REDIS_URL to auto" in verdict.hint
     assert not any(b"hunter2" in connection.received for connection in server.connections)
+
+
+@pytest.mark.parametrize("form", ["auto", "auto#login"])
+def test_the_remedy_comes_before_the_way_out(form: str, dead: dict[str, str]) -> None:
+    """For a dead server, the first advice is not to ignore it."""
+    first, second = ask_with(form, **dead).hint.split("; ")
+    assert first.startswith("check that the server is running")
+    assert second.endswith("add #ignore=REDIS_URL to auto")
 
 
 @pytest.mark.parametrize("name", ["MEILI_HOST", "INFLUXDB_URL", "ES_URL", "CLICKHOUSE_URL"])

@@ -23,7 +23,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import NOBODY, Target
-from tests.engine.simulated import DOWN, UP, Record, Simulation
+from tests.engine.simulated import DOWN, UP, Simulation
 
 FINAL = Verdict(Cause.FAILED, "can never become ready", final=True)
 STARTING = Verdict(Cause.STARTING, "is starting")
@@ -407,23 +407,6 @@ def test_refused_login_backs_off(sim: Simulation) -> None:
     sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
     sim.run("x://a", timeout=130.0)
     assert sim.probed["a"] == pytest.approx([0, 1, 3, 7, 15, 31, 61, 91, 121, 129])
-
-
-@pytest.mark.parametrize(
-    ("option", "refusals", "notes"), [("", 1, 0), ("", 2, 1), ("", 6, 1), ("#interval=1s", 6, 0)]
-)
-def test_a_note_announces_long_pauses(
-    sim: Simulation, monkeypatch: pytest.MonkeyPatch, option: str, refusals: int, notes: int
-) -> None:
-    """The log shows hints only after 30 s, when the pauses are already long.
-
-    A note follows the second refusal.
-    """
-    texts: list[str] = []
-    monkeypatch.setattr(Record, "noted", lambda _self, _name, text: texts.append(text))
-    sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * refusals, UP)
-    assert sim.run(f"x://a{option}").ready
-    assert sum("add #interval=1s" in text for text in texts) == notes
 
 
 def test_retry_in_is_the_pause_after_a_refused_login(sim: Simulation) -> None:

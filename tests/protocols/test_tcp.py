@@ -707,7 +707,7 @@ def test_every_descriptor_is_closed(ask: Ask) -> None:
     ("runtime", "advice"),
     [
         (Runtime.POD, "native sidecar"),
-        (Runtime.CONTAINER, "another container"),
+        (Runtime.CONTAINER, "the other container"),
         (Runtime.MACHINE, ""),
     ],
 )

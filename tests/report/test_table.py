@@ -119,10 +119,10 @@ REFUSAL = '10.0.0.1:5432 refused the login: password authentication failed for u
 
 
 def test_reason_wraps_at_80_columns() -> None:
-    """The end of a reason is the part that people need."""
+    """People need the end of a reason, and the host more than the user."""
     db = leaf("postgresql://app:***@db:5432/shop", Cause.AUTH_REFUSED, REFUSAL)
     assert frame((db,), 80)[2:] == [
-        "• waiting postgresql://app:***@db…  12 s  <1 s  10.0.0.1:5432 refused the login:",
+        "• waiting postgresql://db:5432/sh…  12 s  <1 s  10.0.0.1:5432 refused the login:",
         "                                                password authentication failed",
         '                                                for user "app" [auth-refused]',
     ]

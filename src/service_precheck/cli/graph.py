@@ -13,15 +13,25 @@ from service_precheck.stack.graph.namespace import with_likely_namespace
 from service_precheck.stack.inputs.schema_errors import wrong_fields
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import choice
+from service_precheck.targets.values import ValueKind, choice
 
 from .printing import print_error
 from .stacks import INPUT_OPTIONS, MAX_PLACES, read_inputs
 from .syntax import Syntax
 
 FORMATS = {"text": show.text, "json": show.as_json, "mermaid": drawing.mermaid, "dot": drawing.dot}
+_FORMAT = choice(*FORMATS)
+
+
+def _read_format(text: str) -> str:
+    if "." in text:
+        advice = "to draw a picture, write -o dot | dot -Tsvg > graph.svg"
+        raise invalid("this option takes a format, not a file", advice)
+    return _FORMAT.read(text)
+
+
 OPTIONS = (
-    Option("output", choice(*FORMATS), "the format of the graph", "text"),
+    Option("output", ValueKind(_FORMAT.shape, _read_format), "the format of the graph", "text"),
     *INPUT_OPTIONS,
 )
 DESCRIPTION = """\

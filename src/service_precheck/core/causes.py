@@ -52,3 +52,11 @@ class Cause(StrEnum):
 # An attempt with one of these causes cost nobody anything. NAME_NOT_FOUND costs a DNS query.
 NOT_REACHED = frozenset((Cause.REFUSED, Cause.MESH, Cause.UNREACHABLE, Cause.CONNECT_TIMEOUT))
 TLS_CAUSES = frozenset(cause for cause in Cause if cause.name.startswith("TLS_"))
+# The first step for a frequent cause, if the probe has no hint. Each fits every target.
+FIRST_STEPS = {
+    Cause.NAME_NOT_FOUND: "check the name, and that the server is running",
+    Cause.REFUSED: "check that the server is running, and read its log",
+    Cause.CONNECT_TIMEOUT: "check that the server is running, and that no firewall is in the way",
+    Cause.NO_REPLY: "check whether the server is frozen or overloaded",
+    Cause.AUTH_REFUSED: "check that the account exists, and has these credentials",
+}

@@ -260,9 +260,10 @@ ADVICE = {
         "The service runs, but refuses the credentials.",
         "Compare the user and the password with those of the service. The user may not exist yet, "
         "or the password may end with a line break. Repeated failed logins can lock an account, so "
-        "the delay between attempts grows from 1 s to 30 s. If the password file changes, the gate "
-        "retries early. With `#aws-iam`, check the role's trust policy and its permission "
-        "`rds-db:connect`, and that the database and its user allow IAM logins.",
+        "the delay between attempts grows from 1 s to 30 s, unless you set `#interval=`. If the "
+        "password file changes, the gate retries early. With `#aws-iam`, check the role's trust "
+        "policy and its permission `rds-db:connect`, and that the database and its user allow IAM "
+        "logins.",
         pod="After a Secret has changed, restart the pods that read it as a variable.",
         container="Most database images set the password only at their first start, so an old "
         "volume keeps the old password.",

@@ -48,10 +48,6 @@ MAX_SLEEP_SECONDS = 60.0
 REASON_POLL_SECONDS = 1.0
 # A server may refuse a password from variables for this many seconds before the gate restarts.
 RESTART_SECONDS = 120.0
-REFUSED_LOGIN_NOTE = (
-    "the gate waits longer after each refused login, up to 30 s, because servers lock accounts; "
-    "if the account will be created later and this server never locks accounts, add #interval=1s"
-)
 
 
 class Gate:
@@ -253,9 +249,6 @@ class Gate:
 
     def _write_notes(self, leaf: Leaf, verdict: Verdict) -> None:
         """Give advice about a verdict that the tree has not recorded yet."""
-        is_second_refusal = verdict.cause == Cause.AUTH_REFUSED and leaf.pacing.refusals == 1
-        if is_second_refusal and self._interval(leaf) is None:
-            self._report.noted(leaf.plan.name, REFUSED_LOGIN_NOTE)
         failed_first = leaf.verdict is None and not verdict.ready
         if failed_first and self._advise is not None:
             note = self._advise(leaf.plan.target)

@@ -6,11 +6,20 @@ password. Such a limit of ours must not keep the application down. A probe repor
 a security demand of the target.
 """
 
+import os
+
+from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets.options.security import MECHANISM, PASSWORD_ENV, PASSWORD_FILE, USER
+from service_precheck.targets.options.security import (
+    ECHO_ADDS_LINE_BREAK,
+    MECHANISM,
+    PASSWORD_ENV,
+    PASSWORD_FILE,
+    USER,
+)
 from service_precheck.targets.target import Target
 
 # The options that make a probe log in. A client certificate belongs to TLS, so it stays.
@@ -30,12 +39,22 @@ def _probe(target: Target, attempt: Attempt) -> Verdict:
     try:
         return target.scheme.probe(target, attempt)
     except NotReady as error:
+        if error.verdict.cause is Cause.AUTH_REFUSED and (hint := _line_break_hint(target)):
+            raise NotReady(error.verdict.replace(hint=hint)) from error
         if not error.verdict.login_unchecked or target.needs_login:
             raise
         obstacle = error.verdict
     advice = f"; to check it, {obstacle.hint}" if obstacle.hint else ""
     attempt.note(f"the gate continues without checking the login{advice}")
     return _probe_without_login(target, attempt, obstacle)
+
+
+def _line_break_hint(target: Target) -> str:
+    """Return a hint if the password ends with a line break, which nobody sees in a variable."""
+    name = target[PASSWORD_ENV] if target.has(PASSWORD_ENV) else ""
+    if not os.environ.get(name, "").endswith("\n"):
+        return ""
+    return f"the password in {name} ends with a line break; {ECHO_ADDS_LINE_BREAK}"
 
 
 def _probe_without_login(target: Target, attempt: Attempt, obstacle: Verdict) -> Verdict:

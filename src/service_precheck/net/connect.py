@@ -28,8 +28,8 @@ _LOCALHOST_HINTS = {
     Runtime.POD: "localhost is this pod, so for another pod, write the name of its Service; "
     "an init container can reach a local proxy only if that is a native sidecar "
     "(restartPolicy: Always) that comes before the gate",
-    Runtime.CONTAINER: "localhost is this container itself; for a port of another container, write "
-    "that container's name and its container port (not the published port), such as db:5432",
+    Runtime.CONTAINER: "check that the server runs in this container, or else write the other "
+    "container's name and its container port instead of localhost",
 }
 
 

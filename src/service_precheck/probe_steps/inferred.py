@@ -12,11 +12,13 @@ must neither expose the password nor keep a healthy application down:
 """
 
 import os
+import re
 from collections.abc import Callable
 from contextlib import suppress
 
 from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady
+from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
@@ -44,8 +46,8 @@ _CANNOT_VERIFY = {*TLS_CAUSES, Cause.LOCAL} - {Cause.TLS_PLAINTEXT}
 # The member of `any(postgresql://..., mysql://...)` that has the wrong protocol reports these.
 _OTHER_DATABASE = (Cause.REFUSED, Cause.NO_REPLY, Cause.PROTOCOL)
 _ONE_IS_ENOUGH = (
-    "no setting shows whether this is PostgreSQL or MySQL, so the gate tries both; "
-    "if the other one answers, read only its lines"
+    "the gate tries both PostgreSQL and MySQL, because no setting shows which it is; "
+    "if neither answers, check that the server is running"
 )
 # A probe without credentials needs these options, too.
 _WAY_TO_SERVER = ("attempt-timeout", "cert", "prefix", "proxy", "server-name", "srv", "unix-socket")
@@ -77,7 +79,7 @@ def probe(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
     # MongoDB's own hint is for a URL.
     if verdict.cause is Cause.AUTH_REFUSED and (not verdict.hint or _is_mongodb_host(target)):
         names = ", ".join(inference.settings)
-        return verdict.replace(hint=f"check that the user exists, and the values of {names}")
+        return verdict.replace(hint=f"check that the user exists, and the credentials in {names}")
     if inference.is_assumed and verdict.cause in _OTHER_DATABASE:
         return verdict.replace(hint=_ONE_IS_ENOUGH)
     if not attempt.accepted:
@@ -87,10 +89,12 @@ def probe(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
 
 def _with_place_for_options(target: Target, attempt: Attempt, verdict: Verdict) -> Verdict:
     """Return a verdict whose hint shows where its options belong, because `auto` has none."""
-    names_option = "add #" in verdict.hint or "with #" in verdict.hint
-    if not (target.found_in and attempt.accepted and names_option):
+    if not (target.found_in and attempt.accepted):
         return verdict
-    return verdict.replace(hint=f"{verdict.hint} (in a further target: {_written(target)}#...)")
+    # `#ignore=` is the one option that belongs to `auto` itself.
+    before_option = r"(?<=add )(?=#(?!ignore=))|(?<=with )(?=#)"
+    place = f"the target {_written(target)}"
+    return verdict.replace(hint=re.sub(before_option, lambda _: place, verdict.hint))
 
 
 def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> Verdict | None:
@@ -204,4 +208,6 @@ def _written(target: Target) -> str:
     """Return the target that means the same as one of `auto`, and can take options."""
     assert target.inference
     setting = (target.inference.settings or target.found_in)[0]
-    return f"env({setting})" if setting in os.environ else f"{target.address()}{LOGIN}"
+    if setting in os.environ:
+        return f"env({setting})"
+    return target.replace(user="", password=NO_PASSWORD).address() + LOGIN

@@ -15,7 +15,7 @@ without a server. Two further steps tell them apart:
 import re
 from contextlib import suppress
 
-from service_precheck.core.causes import TLS_CAUSES, Cause
+from service_precheck.core.causes import FIRST_STEPS, TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
@@ -60,8 +60,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return the verdict on a target without credentials."""
     verdict = _look(target, attempt)
     if verdict.ready:
-        says_so = NO_LOGIN in verdict.seen
-        return verdict if says_so else verdict.replace(seen=f"{verdict.seen}; {_UNCHECKED}")
+        seen = verdict.seen.removesuffix(f" ({NO_LOGIN})")
+        return verdict if NO_LOGIN in seen else verdict.replace(seen=f"{seen}; {_UNCHECKED}")
     is_outage = _has_received(attempt, _OUTAGE)
     if verdict.cause in _REJECTIONS and attempt.accepted and not is_outage:
         seen = f"{attempt.accepted[0]} answers; {_UNCHECKED}"
@@ -74,11 +74,11 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 
 def with_way_out(target: Target, verdict: Verdict) -> Verdict:
-    """Return a verdict whose hint shows how to drop the target, if `auto` has found it."""
-    if not target.found_in:
+    """Return a verdict whose hint ends with the way to drop the target, if `auto` has found it."""
+    if not target.found_in or verdict.cause is None:
         return verdict
-    hint = f"if the application does not need this server, {ignoring(target)}"
-    return verdict.replace(hint=f"{hint}; otherwise, {verdict.hint}" if verdict.hint else hint)
+    remedy = verdict.hint or FIRST_STEPS.get(verdict.cause, "read the server's log")
+    return verdict.replace(hint=f"{remedy}; if the application does not use it, {ignoring(target)}")
 
 
 def _look(target: Target, attempt: Attempt) -> Verdict:

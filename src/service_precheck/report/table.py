@@ -8,6 +8,7 @@ cuts reasons to one line, and finally counts the other dependencies that do not 
 from __future__ import annotations
 
 import io
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
@@ -63,6 +64,12 @@ class Row(NamedTuple):
     def label(self) -> str:
         """The indented name."""
         return self.indent + name(self.state)
+
+    def label_in(self, width: int) -> Text:
+        """Return the label for a column. If it is too long, the user goes before the host does."""
+        if cell_len(self.label) <= width:
+            return _unwrapped(self.label)
+        return _unwrapped(re.sub("(?<=://)[^/@ ]*@", "", self.label))
 
 
 class Table:
@@ -188,7 +195,7 @@ class Table:
             yield _grid(widths, (Text(head, "dim") for head in heads))
         for row in rows:
             state = row.state
-            cells = [self._state_cell(word(state)), _unwrapped(row.label)]
+            cells = [self._state_cell(word(state)), row.label_in(widths[1])]
             if self._is_wide:
                 times = Text(self._times(state, final).rjust(widths[2]))
                 yield _grid(widths, [*cells, times, self._reason(row, widths[3])])

@@ -10,7 +10,7 @@ import signal
 from collections.abc import Iterable
 
 from service_precheck.arguments import OPEN
-from service_precheck.core.causes import Cause
+from service_precheck.core.causes import FIRST_STEPS, Cause
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import escaped, seconds
 from service_precheck.core.verdict import NO_ANSWER
@@ -26,12 +26,6 @@ MAX_NAME_LENGTH = 120
 MAX_EXPLAINED = 40
 # The sentence before these explanations names at most this many dependencies.
 MAX_NAMED = 3
-# The first step for a frequent cause, if the probe has no hint. Each fits every target.
-_FIRST_STEPS = {
-    Cause.REFUSED: "check that the server is running, and read its log",
-    Cause.NO_REPLY: "check whether it is frozen or overloaded",
-    Cause.AUTH_REFUSED: "check that the account exists, and has these credentials",
-}
 
 
 def name(state: State) -> str:
@@ -250,8 +244,8 @@ def remedy(state: State) -> str:
     if state.verdict.hint:
         return state.verdict.hint
     command = _help_command(state.cause)
-    if state.cause in _FIRST_STEPS:
-        return f"{_FIRST_STEPS[state.cause]}; for more, run `{command}`"
+    if state.cause in FIRST_STEPS:
+        return f"{FIRST_STEPS[state.cause]}; for more, run `{command}`"
     return f"to see what to check, run `{command}`"
 
 

@@ -11,10 +11,10 @@ from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, in
 from service_precheck.system.environment import HAS_UNIX_SOCKETS
 
 from .building.tree import Builder
-from .building.variables import ECHO_ADDS_LINE_BREAK, Variables
+from .building.variables import Variables
 from .groups import Group, GroupKind, Node, leaves, map_leaves
 from .masking import for_display, redacted
-from .options.security import UNIX_SOCKET
+from .options.security import ECHO_ADDS_LINE_BREAK, UNIX_SOCKET
 from .target import MAX_TARGET_LENGTH, NAME, Given, Target
 from .templates.reader import read_template
 

@@ -13,7 +13,7 @@ from service_precheck import Monitor
 from tests.helpers import clickhouse
 from tests.helpers.attempts import ask_with
 from tests.helpers.fixtures import Enter
-from tests.helpers.process import Gate, run
+from tests.helpers.process import CLI, Gate, run
 from tests.helpers.tls import Authority
 from tests.monitor.running import until
 from tests.protocols.amqp.server import RabbitMQ
@@ -56,11 +56,25 @@ def test_postgresql(tmp_path: Path) -> None:
 
         variables["POSTGRES_DB"] = "shop"
         assert (cause(variables), works(f"{place}shop")) == ("no-such-database", False)
-        assert "#database=postgres" in ask_with("auto#login", **variables).hint
-        assert ask_with("env(POSTGRES_HOST)#database=postgres", **variables).ready
+        # Without the variables in the environment, the settings seem to come from a file.
+        for environment in (variables, {"VARIABLE": PASSWORD}):
+            with patch.dict(os.environ, environment):
+                proposed = ask_with("auto#login", **variables).hint.rpartition(" ")[2]
+                assert proposed.startswith("env(") == (environment is variables)
+                assert ask_with(proposed.replace("NAME", "app"), **environment).ready
         server.sql("CREATE DATABASE shop")
         (tmp_path / "password").write_text(variables.pop("POSTGRES_PASSWORD"))
         assert cause(variables | {"POSTGRES_PASSWORD_FILE": f"{tmp_path}/password"}) is None
+
+
+def test_a_password_with_a_line_break() -> None:
+    """`echo | base64` causes it, and nobody sees it in the Secret."""
+    with PostgreSQL() as server:
+        server.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
+        variables = login("POSTGRES", server.address, PASSWORD=f"{PASSWORD}\n")
+        written = f"postgresql://app@{server.address}/postgres#password-env=POSTGRES_PASSWORD"
+        assert "ends with a line break" in run("check", written, command=CLI, env=variables).stdout
+        assert "ends with a line break" in run("auto#login", env=variables).stderr
 
 
 def test_postgresql_with_a_false_certificate(authority: Authority) -> None:

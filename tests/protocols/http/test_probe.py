@@ -1081,7 +1081,7 @@ def test_errors_in_options(options: str, words: str) -> None:
     [
         ("http://a:b@x/#user=c", "has a user before the host and in #user="),
         ("http://a:b@x/#password-file=/x", "more than one password"),
-        ("http://a:b%0A@x/", "not printable"),
+        ("http://a:b%0A@x/", "line break"),
         ("https://x/#alpn=h2", "uses only HTTP/1.1"),
         ("https://x/#key=/k", "needs a certificate"),
     ],

@@ -49,6 +49,7 @@ def read_single(
 
         given = read_options(template.options, auto.SCHEME, variables)
         return Target(auto.SCHEME, host=AUTO, bare=True, given=given)
+    _reject_bare_variable(template.address.written, variables)
     address = variables.fill(template.address)
     _check_values(template, address.outline, variables)
     try:
@@ -74,6 +75,13 @@ def group_of(kind: GroupKind, nodes: Sequence[Node]) -> Group:
             members.append(member)
     need = 1 if kind is GroupKind.ANY else len(members)
     return Group(kind, need, tuple(members), divided(nodes[0].given)[0])
+
+
+def _reject_bare_variable(name: str, variables: Variables) -> None:
+    """Reject `DATABASE_URL` for `env(DATABASE_URL)`. The gate would wait for such a host."""
+    if name.isupper() and name in variables.values:
+        advice = f"write env({name}), or dns://{name} for a host with this name"
+        raise invalid(f"{name} is the name of a variable", advice)
 
 
 def _check_values(template: TargetTemplate, address: str, variables: Variables) -> None:

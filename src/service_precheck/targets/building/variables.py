@@ -6,11 +6,9 @@ from service_precheck.connections.text import Text
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, similar
 from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
+from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
 from service_precheck.targets.target import is_usual_name
 from service_precheck.targets.templates.template import OptionTemplate, Phrase, Place, Variable
-
-# The usual reason for a line break at the end of a value.
-ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `printf %s`"
 
 
 class Variables:
@@ -75,7 +73,7 @@ class Variables:
 
     def _unset(self, variable: Variable) -> InvalidInput:
         name, prefix = variable.name, variable.written.partition("(")[0]
-        advice = "set it in the container's env, or export it if you run the gate from a shell"
+        advice = "set it in the container's env, or export it; env() reads no files"
         if near := [f"env({known})" for known in similar(name, self.values, "_")]:
             advice = f"did you mean {' or '.join(near)}?"
         # A secret or a query may contain `env(`, too. But it hardly has a name in capitals there.

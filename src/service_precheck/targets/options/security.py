@@ -153,6 +153,8 @@ SESSION_TOKEN_ENV = Option(
     "an environment variable that contains the session token of temporary keys",
     "",
 )
+# The usual reason for a line break at the end of a value.
+ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `printf %s`"
 # Ready verdicts contain this text if the target has no credentials.
 NO_LOGIN = "no credentials given"
 # Ends the ready verdict if a pooler or a proxy has refused the user that the gate has invented.
@@ -204,7 +206,11 @@ def _credential_errors(
         yield USER_ALONE
     if not user.isprintable():
         yield InvalidInput("the user contains a character that is not printable", "remove it")
-    if not target.password.reveal().isprintable():
+    if target.password.reveal().endswith("\n"):
+        yield InvalidInput(
+            f"the password ends with a line break ({ECHO_ADDS_LINE_BREAK})", "remove it"
+        )
+    elif not target.password.reveal().isprintable():
         yield InvalidInput(
             "the password contains a line break or another character that is not printable",
             "pass it with #password-env=NAME, or remove the character if it does not belong there",
