@@ -20,6 +20,7 @@ from tools.servers.paths import cache
 
 from . import (
     cost,
+    first_steps,
     lateness,
     lint,
     many,
@@ -44,6 +45,7 @@ Measure = Callable[..., Iterator[Row]]
 # same time.
 ALONE: dict[str, Measure] = {
     "cost": cost.cost,
+    "first-steps": first_steps.measure,
     "tls-login": services.tls_cost,
     "limits": cost.limits,
     "many": many.many,
@@ -66,6 +68,7 @@ TOGETHER: dict[str, Measure] = {
 }
 TITLES = {
     "cost": "CPU time and memory to check one ready target",
+    "first-steps": "auto and auto#login at PostgreSQL and Redis",
     "tls-login": "CPU time and memory to log in over TLS",
     "limits": "Time to check a ready port under a CPU limit",
     "many": "A hundred and a thousand targets",

@@ -28,7 +28,9 @@ GATE = "service-precheck"
 # Debian's build of wait4x lacks some checkers, so it starts faster than the full build, which most
 # people use.
 WAIT4X, DEBIAN = "wait4x", "wait4x (Debian)"
-STRICT_GATE, STRICT_WAIT4X, USUAL = f"{GATE}, strict", f"{WAIT4X}, strict", "usual command"
+# The three steps in the README.
+AUTO, AUTO_LOGIN, STRICT_GATE = "auto", "auto#login", "strict"
+STRICT_WAIT4X, USUAL = f"{WAIT4X}, strict", "usual command"
 NSLOOKUP, GETADDRINFO, WAIT_FOR_IT = "nslookup loop", "getaddrinfo loop", "wait-for-it"
 BLACKBOX, HEALTH_CHECK = "blackbox_exporter", "django-health-check"
 # The keys in bench/results contain these values.

@@ -19,6 +19,8 @@ from tools.docs_tables import table
 
 from . import store
 from .competitors import (
+    AUTO,
+    AUTO_LOGIN,
     DEBIAN,
     GATE,
     HEALTH_CHECK,
@@ -27,15 +29,10 @@ from .competitors import (
     STRICT_WAIT4X,
     USUAL,
     WAIT4X,
-    WAIT_FOR_IT,
 )
 from .results import Row, number
 
 # Each table maps the keys of its rows to their labels.
-COSTS = {
-    "cpu/port": "CPU time to start and check one port",
-    "size/default": "compressed image or program",
-}
 STACKS = {
     "mysql/time": "MySQL: all pods Ready",
     "mysql/restarts": "MySQL: restarts",
@@ -83,13 +80,6 @@ SERVER_LOAD = {
 # Only the first try counts: later fixes came from the same stacks.
 EDGES = {"edges/first_try": "public stacks"}
 LATE_SERVERS = {"auto/miniflux/restarts": "Miniflux", "auto/airflow/restarts": "Airflow"}
-
-# The rows of the summary that are not figures: the gate, wait4x, and a shell loop.
-ABILITIES = (
-    ("finds the dependencies in the environment", "yes", "no", "no"),
-    ("waits for a migration", "by its version", "by a new table", "with your script"),
-    ("explains a wait", "error, remedy, root cause", "error", "the client's output"),
-)
 
 
 class Samples:
@@ -171,25 +161,36 @@ def compared(labels: dict[str, str], competitors: Sequence[str], samples: Sample
 
 
 def summary(samples: Samples) -> str:
-    """Return the short comparison with wait4x and a shell loop for the front pages."""
-    lines: list[tuple[str, ...]] = [*ABILITIES]
-    settings = {
-        "by default": (GATE, WAIT4X, USUAL),
-        "with strict options": (STRICT_GATE, STRICT_WAIT4X),
-    }
+    """Return the wrong verdicts for the front page, and a sentence about the costs."""
+    programs = AUTO, AUTO_LOGIN, STRICT_GATE, WAIT4X, STRICT_WAIT4X, USUAL
+    lines = []
     for state, error in (("unusable", "accepted"), ("usable", "refused")):
         rows = samples.below(f"verdicts/{state}/")
-        for setting, programs in settings.items():
-            totals = [number(sum(row.figure(name) for row in rows)) for name in programs]
-            if USUAL not in programs:
-                totals.append("")
-            label = f"{state} servers {error} {setting} (of {len(rows)})"
-            lines.append((label, *best_in_bold(totals)))
-    for label, row in samples.labelled(COSTS):
-        shell = WAIT_FOR_IT if WAIT_FOR_IT in row.samples else "busybox"
-        figures = (number(row.figure(name)) for name in (GATE, WAIT4X, shell))
+        totals = (number(sum(row.figure(name) for row in rows)) for name in programs)
+        lines.append((f"{state} servers {error}, of {len(rows)}", *best_in_bold(totals)))
+    heads = "`auto`", "`auto#login`", "step 3", WAIT4X, STRICT_WAIT4X, "`pg_isready` etc."
+
+    def both(key: str, ours: str) -> str:
+        row = samples.row(key)
+        return f"{row.figure(ours):.0f} {row.unit} against {row.figure(WAIT4X):.0f} {row.unit}"
+
+    return (
+        f"{table(('wrong verdicts', *heads), lines)}\n"
+        "The gate is written in Python, so it needs more CPU time than wait4x "
+        f"({both('steps-cpu/postgresql', AUTO_LOGIN)} for `auto#login` at PostgreSQL), "
+        f"and it is larger ({both('size/default', GATE)}).\n"
+    )
+
+
+def first_steps(prefix: str, figure: str, samples: Samples) -> str:
+    """Return a figure of `auto`, `auto#login` and wait4x at each server."""
+    programs = AUTO, AUTO_LOGIN, WAIT4X
+    lines = []
+    for server, label in (("postgresql", "PostgreSQL"), ("redis", "Redis")):
+        row = samples.row(f"{prefix}/{server}")
+        figures = (f"{row.figure(name, figure):.0f}" for name in programs)
         lines.append((f"{label} ({row.unit})", *best_in_bold(figures)))
-    return table(("", GATE, WAIT4X, "shell loop"), lines)
+    return table(("", "`auto`", "`auto#login`", WAIT4X), lines)
 
 
 def lateness(samples: Samples) -> str:
@@ -393,11 +394,13 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "inside": inside,
     "airflow": partial(compared, AIRFLOW, ("Airflow's chart",)),
     "migrations": migrations,
+    "delay": partial(first_steps, "steps-delay", "mean"),
     "lateness": lateness,
     "load": partial(compared, SERVER_LOAD, (WAIT4X, "no gate")),
     "verdicts": verdicts,
     "published": published_port,
     "memory": partial(compared, MEMORY, (WAIT4X, "")),
+    "start": partial(first_steps, "steps-cpu", "median"),
     "cpu": partial(compared, CPU, (WAIT4X, "")),
     "monitor": monitor_totals,
     "outages": outages,

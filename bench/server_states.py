@@ -44,15 +44,16 @@ MYSQL_SHOP = (
 class Checks:
     """How each program checks one server.
 
-    gate, wait4x: the arguments that a program needs to reach the server.
-    gate_options, wait4x_options: the text that follows them for the strictest check.
+    url: the application's URL of the server, which the gate gets in a variable.
+    wait4x: the arguments that wait4x needs to reach the server.
+    gate_options, wait4x_options: the text that follows a target for the strictest check.
     usual: the command that people put in a shell loop.
     client: a shell command that succeeds if an application could work.
     reset: undoes what an earlier program has done to the server.
     """
 
     port: int
-    gate: str
+    url: str
     gate_options: str
     wait4x: str
     wait4x_options: str
@@ -90,7 +91,7 @@ def postgresql(
     url = f"postgresql://{user}:{password}@{HOST}:{port}/{database}?{tls}"
     return Checks(
         port,
-        gate=url,
+        url=url,
         gate_options=SQL_OPTIONS,
         wait4x=f"postgresql {url}",
         wait4x_options="&target_session_attrs=primary --expect-table orders",
@@ -102,7 +103,7 @@ def postgresql(
 def without_credentials(port: int) -> Checks:
     """Return the checks of PostgreSQL for somebody who lacks the application's password."""
     checks = postgresql(port).without_options()
-    return replace(checks, gate=f"postgresql://{HOST}:{port}", wait4x=f"tcp {HOST}:{port}")
+    return replace(checks, url=f"postgresql://{HOST}:{port}", wait4x=f"tcp {HOST}:{port}")
 
 
 def create_shop(server: PostgreSQL) -> None:
@@ -182,7 +183,7 @@ def mysql(port: int, user: str = "app", password: str = PASSWORD, database: str 
     login = f"--no-defaults -h {HOST} -P {port} -u {user} -p{password}"
     return Checks(
         port,
-        gate=f"mysql://{user}:{password}@{HOST}:{port}/{database}",
+        url=f"mysql://{user}:{password}@{HOST}:{port}/{database}",
         gate_options=SQL_OPTIONS,
         wait4x=f"mysql {user}:{password}@tcp({HOST}:{port})/{database}?tls=preferred",
         wait4x_options="&rejectReadOnly=true --expect-table orders",
@@ -220,8 +221,8 @@ def mysql_states() -> Iterator[State]:
         # The gate runs in its image, and sees only the temporary files of this machine.
         shutil.copyfile(server.folder / "data/ca.pem", ca.name)
         checks = mysql(server.port)
-        url = f"{checks.gate}?ssl-mode=VERIFY_CA&ssl-ca={ca.name}"
-        yield healthy("MySQL: generated certificate", replace(checks, gate=url))
+        url = f"{checks.url}?ssl-mode=VERIFY_CA&ssl-ca={ca.name}"
+        yield healthy("MySQL: generated certificate", replace(checks, url=url))
     with MySQL("--tls-version=") as server:
         server.sql(*MYSQL_SHOP)
         checks = mysql(server.port)
@@ -249,7 +250,7 @@ def mongodb_states() -> Iterator[State]:
 
         checks = Checks(
             server.port,
-            gate=url,
+            url=url,
             gate_options="#role=primary",
             wait4x=f"mongodb {url}",
             wait4x_options="",
@@ -266,7 +267,7 @@ def redis(port: int, password: str = PASSWORD, user: str = "default") -> Checks:
     client = f"redis-cli -e -u {url}"
     return Checks(
         port,
-        gate=url,
+        url=url,
         gate_options="#role=primary",
         wait4x=f"redis {url}",
         wait4x_options="",
@@ -317,7 +318,7 @@ def http_states() -> Iterator[State]:
             curl = f"curl -f --noproxy {HOST} {url}"
             checks = Checks(
                 server.port,
-                gate=url,
+                url=url,
                 gate_options="#contains=shop",
                 wait4x=f"http {url}",
                 wait4x_options=" --expect-status-code 200 --expect-body-regex shop",

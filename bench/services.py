@@ -12,7 +12,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
@@ -334,28 +334,40 @@ class Watch:
         return self._seen
 
 
+def delays(
+    service: Service,
+    server: Any,  # noqa: ANN401 each service has its own class
+    launcher: Launcher,
+    commands: Mapping[str, list[str]],
+    env: Mapping[str, Mapping[str, str]],
+    rounds: int,
+) -> dict[str, list[float]]:
+    """Restart a server several times while the programs wait. Return their delays in ms."""
+    late: dict[str, list[float]] = {name: [] for name in commands}
+    for _ in range(rounds):
+        service.stop(server)
+        runs = {
+            name: launcher.started(launcher.start(words, env=env.get(name)))
+            for name, words in commands.items()
+        }
+        time.sleep(random.uniform(2, 6))
+        watch = Watch(service.watching(server.port))
+        service.launch(server)
+        seen = watch.seen()
+        for name, run in runs.items():
+            launcher.good(run)
+            # If a program exits before the driver succeeds, its delay counts as zero.
+            late[name].append(max(0.0, run.ended - seen) * MILLI)
+    return late
+
+
 def lateness(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure the time from the driver's first success to the exit of each program."""
-    rounds = 2 if quick else 6
-    draw = random.Random()
     for name, service in services().items():
-        late: dict[str, list[float]] = {}
         with service.server as server, Launcher() as launcher:
             service.prepare(server)
-            for _ in range(rounds):
-                service.stop(server)
-                runs = {
-                    competitor: launcher.started(launcher.start(words))
-                    for competitor, words in service.words(installed, server.port).items()
-                }
-                time.sleep(draw.uniform(2, 6))
-                watch = Watch(service.watching(server.port))
-                service.launch(server)
-                seen = watch.seen()
-                for competitor, run in runs.items():
-                    launcher.good(run)
-                    # If a program exits before the driver succeeds, its delay counts as zero.
-                    late.setdefault(competitor, []).append(max(0.0, run.ended - seen) * MILLI)
+            commands = service.words(installed, server.port)
+            late = delays(service, server, launcher, commands, {}, 2 if quick else 6)
         yield Row(
             f"services-lateness/{name}",
             f"time to exit after {TITLES[name]} becomes ready",

@@ -1,4 +1,4 @@
-"""Wrong verdicts about the servers of `server_states`, with default and with strict options."""
+"""Wrong verdicts about the servers of `server_states`, for each step of the README."""
 
 from __future__ import annotations
 
@@ -6,7 +6,17 @@ import shlex
 import subprocess
 from collections.abc import Iterator
 
-from .competitors import GATE, HTTP, STRICT_GATE, STRICT_WAIT4X, USUAL, WAIT4X, InstalledPrograms
+from .competitors import (
+    AUTO,
+    AUTO_LOGIN,
+    GATE,
+    HTTP,
+    STRICT_GATE,
+    STRICT_WAIT4X,
+    USUAL,
+    WAIT4X,
+    InstalledPrograms,
+)
 from .launch import Failed, Launcher
 from .results import Row
 from .server_states import HOST, SERVICES, Checks, State, http_states
@@ -15,7 +25,9 @@ PORT_CHECK = "nc -z"
 # A program that has not succeeded after this time reports "not ready".
 WAIT_SECONDS = 2
 # The exit statuses of the gate and wait4x for "ready" and "not ready". Others mean an error here.
-STATUSES = dict.fromkeys((GATE, WAIT4X, STRICT_GATE, STRICT_WAIT4X), (0, 1, 124))
+STATUSES = dict.fromkeys((AUTO, AUTO_LOGIN, STRICT_GATE, WAIT4X, STRICT_WAIT4X), (0, 1, 124))
+# The gate gets the application's URL in this variable.
+VARIABLE = "SERVER_URL"
 
 
 def verdicts(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
@@ -32,7 +44,7 @@ def judged(state: State, installed: InstalledPrograms, launcher: Launcher) -> Ro
     wrong = {}
     for name, words in commands(state.checks, installed).items():
         state.checks.reset()
-        run = launcher.ended(launcher.start(words))
+        run = launcher.ended(launcher.start(words, env={VARIABLE: state.checks.url}))
         if run.status not in STATUSES.get(name, range(126)):
             raise Failed(f"{state.title}: {name} ended with {run.status}: {launcher.tail()}")
         wrong[name] = [float((run.status == 0) != state.is_usable)]
@@ -44,9 +56,10 @@ def judged(state: State, installed: InstalledPrograms, launcher: Launcher) -> Ro
 def commands(checks: Checks, installed: InstalledPrograms) -> dict[str, list[str]]:
     """Return the command line of each program."""
     arguments = {
-        GATE: (GATE, checks.gate),
+        AUTO: (GATE, AUTO),
+        AUTO_LOGIN: (GATE, AUTO_LOGIN),
+        STRICT_GATE: (GATE, f"env({VARIABLE}){checks.gate_options}"),
         WAIT4X: (WAIT4X, checks.wait4x),
-        STRICT_GATE: (GATE, checks.gate + checks.gate_options),
         STRICT_WAIT4X: (WAIT4X, checks.wait4x + checks.wait4x_options),
     }
     paths = {name: command("")[0] for name, command in installed.of(HTTP, GATE, WAIT4X).items()}

@@ -131,9 +131,6 @@ def test_the_page_matches_the_samples() -> None:
     }
 
 
-@pytest.mark.parametrize(
-    "page", [DOCS.parent / "README.md", DOCS / "README.md"], ids=["readme", "site"]
-)
-def test_the_front_pages_match_the_samples(page: Path) -> None:
-    """The comparison on the first screen comes from the stored samples."""
-    assert docs_tables.content("bench:summary", DOCS) in page.read_text()
+def test_the_readme_matches_the_samples() -> None:
+    """The comparison on the front page comes from the stored samples."""
+    assert docs_tables.content("bench:summary", DOCS) in (DOCS.parent / "README.md").read_text()
