@@ -39,8 +39,6 @@ BEFORE_IMAGE = (
     'orValue("") == "',
     'image: "',
     "images:\n  - name: ",
-    'image | default "',
-    "`image` | `",
     "COPY --from=",
     "docker build -t ",
     "docker run --entrypoint precheck ",

@@ -1,22 +1,18 @@
-"""Tests of the documented ways to add a gate to a pod.
+"""Tests of the init containers in `docs/guides/pods.md`.
 
-These are the init containers in `docs/guides/pods.md`, and the Helm library chart. The tests
-replace only the images and the namespace.
+The tests replace only the images and the namespace.
 """
 
 from __future__ import annotations
 
 import json
 import re
-import shutil
-from pathlib import Path
 
 import pytest
 import yaml
 
 from service_precheck.core.project import DEFAULT_IMAGE
 from tests.cluster.helpers import (
-    EXAMPLES,
     ROOT,
     Namespace,
     Object,
@@ -24,7 +20,7 @@ from tests.cluster.helpers import (
     new,
     until,
 )
-from tests.cluster.workloads import BUSYBOX, OURS, RESTRICTED, program
+from tests.cluster.workloads import BUSYBOX, OURS, RESTRICTED
 
 pytestmark = [pytest.mark.timeout(600)]
 
@@ -157,131 +153,3 @@ def test_each_security_field_is_needed(restricted: Namespace) -> None:
         assert "violates PodSecurity" in error, field
         context[field] = value
     assert "created" in restricted.kubectl(*dry, stdin=json.dumps(pod))
-
-
-@pytest.fixture
-def charts(tmp_path: Path) -> Path:
-    """Return the path of a copy of the app's chart. The copy includes the library chart."""
-    shutil.copytree(EXAMPLES / "helm", tmp_path / "helm")
-    app = tmp_path / "helm" / "shop"
-    program("helm", "dependency", "update", str(app))
-    return app
-
-
-def test_chart_renders(charts: Path) -> None:
-    """The library chart creates the gate from the values of the app's chart.
-
-    If the list of targets is empty, helm reports an error.
-    """
-    words = ("template", "shop", str(charts), "--namespace=there")
-
-    def gate(*values: str) -> Object:
-        settings = [word for value in values for word in ("--set-json", value)]
-        objects = list(yaml.safe_load_all(program("helm", *words, *settings)))
-        (shop,) = [resource for resource in objects if resource["metadata"]["name"] == "shop"]
-        (found,) = shop["spec"]["template"]["spec"]["initContainers"]
-        rendered: Object = found
-        return rendered
-
-    plain = gate()
-    assert plain["name"] == "precheck"
-    assert plain["image"] == DEFAULT_IMAGE
-    assert plain["args"] == ["http://cache.there.svc/ready"]
-    (block,) = blocks("posture:restricted")
-    (documented,) = yaml.safe_load(block)["initContainers"]
-    assert plain["securityContext"] == documented["securityContext"]
-    assert plain["imagePullPolicy"] == documented["imagePullPolicy"]
-    other = gate(
-        'gate.targets=["a:1", "http://b#json=x: \\"y\\""]',
-        'gate.args=["--output=json"]',
-        'gate.name="{{ .Release.Name }}-first"',
-        'gate.image="mirror.example/{{ .Release.Name }}:1"',
-        'gate.imagePullPolicy="Always"',
-        'gate.env=[{"name": "A", "value": "{{ .Release.Name }}-db"}]',
-        'gate.envFrom=[{"secretRef": {"name": "{{ .Release.Name }}-env"}}]',
-        'gate.volumeMounts=[{"name": "{{ .Release.Name }}", "mountPath": "/v"}]',
-        'gate.resources={"limits": {"memory": "32Mi"}}',
-        'gate.securityContext={"runAsUser": 1}',
-    )
-    assert other == {
-        "name": "shop-first",
-        "image": "mirror.example/shop:1",
-        "imagePullPolicy": "Always",
-        "args": ["--output=json", "a:1", 'http://b#json=x: "y"'],
-        "env": [{"name": "A", "value": "shop-db"}],
-        "envFrom": [{"secretRef": {"name": "shop-env"}}],
-        "volumeMounts": [{"name": "shop", "mountPath": "/v"}],
-        "resources": {"limits": {"memory": "32Mi"}},
-        "securityContext": {"runAsUser": 1},
-    }
-    error = program("helm", *words, "--set-json", "gate.targets=[]", fails=True)
-    assert "targets is empty" in error
-    for empty in (
-        "{{ .Values.no }}",
-        "{{ if .Values.image }}{{ .Values.no }}{{ end }}",
-        "{{ if .Values.no }}b:1{{ else }}{{ .Values.no }}{{ end }}",
-    ):
-        unset = f'gate.targets=["a:1", "{empty}"]'
-        assert "set its value" in program("helm", *words, "--set-json", unset, fails=True)
-    assert "REPOSITORY:TAG" in program("helm", *words, "--set=gate.image.tag=1", fails=True)
-    secret = {"name": "B", "valueFrom": {"secretKeyRef": {"name": "s", "optional": True}}}
-    long = '{{ required "' + "set this value, " * 9 + '" .Values.word }}'
-    env = json.dumps([{"name": "A", "value": long}, secret])
-    word = "it's '' \"#: 1"
-    found = gate(f"gate.env={env}", f"word={json.dumps(word)}")["env"]
-    assert found == [{"name": "A", "value": word}, secret]
-    assert "Error" not in program("helm", "lint", str(charts))
-
-
-@pytest.mark.parametrize(
-    ("value", "message"),
-    [
-        ('targets="cache:80"', "targets is not a list"),
-        ('targets=["a:1", {"cache": 80}]', "item 2 of targets is not a text"),
-        ('args="--output=json"', "args is not a list"),
-        ('env={"A": "b"}', "env is not a list"),
-        ('envFrom={"secretRef": {"name": "s"}}', "envFrom is not a list"),
-        ('volumeMounts={"name": "v"}', "volumeMounts is not a list"),
-        ('name="{{ .Values.no }}"', "name is empty"),
-    ],
-)
-def test_chart_with_a_wrong_value(charts: Path, value: str, message: str) -> None:
-    """The error names the value."""
-    error = program("helm", "template", str(charts), "--set-json", f"gate.{value}", fails=True)
-    assert f"precheck: {message}" in error
-
-
-def test_chart_with_a_conditional_target(charts: Path) -> None:
-    """The README's template adds a target if its condition is true.
-
-    The target must then have a value.
-    """
-    page = (EXAMPLES / "helm" / "README.md").read_text()
-    (block,) = re.findall(r"```yaml\n( +initContainers:.*?)```", page, re.DOTALL)
-    (charts / "templates" / "shop.yaml").write_text(f"spec:\n{block}")
-    words = ("template", "shop", str(charts), "--show-only=templates/shop.yaml", "--set")
-    for values, added in (
-        ("redis.enabled=false", []),
-        ("redis.enabled=true,redis.url=r:1", ["r:1"]),
-    ):
-        (gate,) = yaml.safe_load(program("helm", *words, values))["spec"]["initContainers"]
-        assert gate["args"][1:] == added
-    assert "set its value" in program("helm", *words, "redis.enabled=true", fails=True)
-
-
-def test_chart_installs(charts: Path, namespace: Namespace) -> None:
-    """`helm upgrade --wait` returns after the app behind the gate is ready.
-
-    No container restarts.
-    """
-    cluster = namespace.cluster
-    values = (f"--set=image={BUSYBOX}", f"--set=gate.image={OURS}")
-    where = (f"--namespace={namespace.name}", "--wait", "--timeout=100s")
-    upgrade = ("upgrade", "--install", "shop", str(charts))
-    program("helm", *upgrade, *where, *values, inside=cluster)
-    assert namespace.unready() == []
-    assert set(namespace.restarts().values()) == {0}
-    gate = gate_result(namespace.pod("shop"))
-    assert gate["exitCode"] == 0
-    assert "ready: http://cache." in namespace.kubectl("logs", "deployment/shop", "-c", "precheck")
-    program("helm", "uninstall", "shop", where[0], inside=cluster)

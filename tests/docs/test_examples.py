@@ -277,7 +277,6 @@ def test_gitlab_lint_job(stack: str, status: int, tmp_path: Path) -> None:
 WHOLE_FOLDERS = {
     "custom-scheme": "cli/test_custom_scheme.py",
     "kubernetes/etcd": "cluster/test_etcd.py",
-    "kubernetes/helm": "cluster/test_manifests.py",
     "kubernetes/migrations/app": "cluster/migrations/versions.py",
     "kubernetes/migrations/chart": "cluster/migrations/deployers.py",
     "manifests": "docs/test_guides.py",

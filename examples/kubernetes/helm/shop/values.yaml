@@ -1,4 +1,0 @@
-image: busybox:1.37
-gate:
-  targets:
-    - "http://cache.{{ .Release.Namespace }}.svc/ready"
