@@ -14,6 +14,7 @@ replaces everything between them:
 | `kinds`           | the kinds of cause that `precheck why` names                         |
 | `rules`           | the rules of `precheck lint`                                         |
 | `action`          | the inputs of the GitHub Action                                      |
+| `readme`          | the README, as the front page of the site                            |
 | `api:NAME`        | the signature and the docstring of a public name of the library      |
 | `file:PATH`       | a file as a fenced block; PATH starts at the root of the repository  |
 
@@ -24,6 +25,7 @@ results of the benchmark.
 from __future__ import annotations
 
 import re
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -85,6 +87,7 @@ def content(mark: str, docs: Path) -> str:
         "auto": auto_options,
         "rules": rules,
         "action": action,
+        "readme": partial(front_page, docs.parent / "README.md"),
     }[mark]()
 
 
@@ -115,6 +118,14 @@ def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     return "".join(
         f"| {' | '.join(cell.replace('|', chr(92) + '|') for cell in row)} |\n" for row in lines
     )
+
+
+def front_page(readme: Path) -> str:
+    """Return the README up to its list of pages, with links that start in `docs`."""
+    text = readme.read_text().partition("\n## Documentation\n")[0]
+    # `make names` makes the README's links absolute.
+    text = re.sub(r"\]\((https://[^)]*/HEAD/)?docs/", "](", text)
+    return re.sub(r"(?m)^<!--.*\n\n?", "", text) + "\n"
 
 
 def action() -> str:

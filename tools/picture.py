@@ -2,7 +2,7 @@
 
 The picture replays a real run. The gate waits for real servers that start one after another, and we
 record what it writes to a terminal. The servers run in a network namespace, where they have the
-names and ports of a real stack. This needs root, MariaDB and Redis:
+names and ports of a real stack. This needs root, PostgreSQL and Redis:
 
     .venv/bin/python -m tools.servers base services
     .venv/bin/python -m tools.picture
@@ -16,7 +16,7 @@ import contextlib
 import itertools
 import os
 import re
-import shlex
+import subprocess
 import sys
 import termios
 import threading
@@ -27,11 +27,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.process import Gate
-from tests.protocols.mysql.mariadb import MariaDB
+from tests.helpers.process import CLI, Gate
+from tests.protocols.postgresql.server import HBA, PostgreSQL, program, unprivileged
 from tests.protocols.redis.server import Redis
 from tests.report.screen import Screen
 
@@ -47,13 +46,13 @@ if TYPE_CHECKING:
 
 SVG = "http://www.w3.org/2000/svg"
 PICTURE = Path(__file__).resolve().parent.parent / "docs/pictures/live.svg"
-COLUMNS, ROWS = 100, 12
-DNS, DATABASE, CACHE, WEB = (f"10.96.0.{last}" for last in (10, 21, 22, 23))
-VARIABLES = {"DATABASE_URL": "mysql://app:secret@db/orders", "REDIS_HOST": "cache"}
-TARGETS = ("auto", "env(DATABASE_URL)#role=primary", "http://auth/healthz")
+COLUMNS, ROWS = 100, 14
+DNS, DATABASE, CACHE = (f"10.96.0.{last}" for last in (10, 21, 22))
+VARIABLES = {"DATABASE_URL": "postgres://app:secret@db/shop", "REDIS_URL": "redis://:secret@cache"}
+MY_APP = ("echo", "my-app has started")
 COMMAND = (
     f"$ export {' '.join(f'{name}={value}' for name, value in VARIABLES.items())}\r\n"
-    f"$ precheck {shlex.join(TARGETS)}\r\n"
+    "$ precheck 'auto#login' -- my-app\r\n"
 )
 
 # Output within this many seconds belongs to the same frame.
@@ -96,29 +95,30 @@ def stack() -> Iterator[tuple[tuple[NetworkNamespace, Etc], Steps]]:
 
     Yield the gate's environment, and the steps that make the servers ready.
     """
+    hba = (*HBA, "host all all all scram-sha-256")
     with (
-        NetworkNamespace(DNS, DATABASE, CACHE, WEB) as netns,
+        NetworkNamespace(DNS, DATABASE, CACHE) as netns,
         ScriptedDNS(host=DNS, port=53, place=netns) as names,
-        ScriptedHTTP(host=WEB, port=80, place=netns) as web,
-        Redis("--bind", CACHE, "--protected-mode", "no", port=6379, inside=(netns,)) as cache,
-        MariaDB("--port=3306", "--read-only", host=DATABASE, inside=(netns,)) as database,
+        Redis("--bind", CACHE, "--requirepass", "secret", port=6379, inside=(netns,)) as cache,
+        PostgreSQL(f"listen_addresses = '{DATABASE}'", hba=hba, port=5432, inside=(netns,)) as db,
         Etc(resolv_conf(DNS)) as etc,
     ):
-        names.negative_ttl = 1
-        for name, address in (("db", DATABASE), ("cache", CACHE), ("auth", WEB)):
-            names.add(f"{name}", "A", address)
-        web.on("/healthz", respond(503))
-        database.sql("CREATE USER app IDENTIFIED BY 'secret'")
-        database.sql("CREATE DATABASE orders", "GRANT SELECT ON orders.* TO app")
-        database.stop()
+        names.add("db", "A", DATABASE)
+        names.add("cache", "A", CACHE)
+        db.sql("CREATE DATABASE shop")
+        db.stop()
         cache.stop()
+        # The server stays in recovery, and refuses logins, until its promotion.
+        (db.data / "standby.signal").touch()
+        db.configure("hot_standby = off")
+        promote = [*unprivileged(), program("pg_ctl"), "promote", "--silent", f"--pgdata={db.data}"]
         yield (
             (netns, etc),
             (
-                (1.5, cache.start),
-                (3.0, database.launch),
-                (6.5, lambda: database.sql("SET GLOBAL read_only = OFF")),
-                (8.0, lambda: web.on("/healthz", respond(200))),
+                (2.0, cache.start),
+                (3.5, db.start),
+                (7.0, lambda: subprocess.run(promote, check=True, cwd="/")),
+                (10.0, lambda: db.sql("CREATE USER app PASSWORD 'secret'")),
             ),
         )
 
@@ -140,7 +140,10 @@ def record(inside: tuple[NetworkNamespace, Etc], steps: Steps) -> Recording:
                 written.append((at, data))
 
     terminal = {"TERM": "xterm-256color", **VARIABLES}
-    with Gate(*TARGETS, inside=inside, stdout=theirs, stderr=theirs, env=terminal) as gate:
+    words = ("auto#login", "--", *MY_APP)
+    with Gate(
+        *words, command=CLI, inside=inside, stdout=theirs, stderr=theirs, env=terminal
+    ) as gate:
         os.close(theirs)
         reader = threading.Thread(target=read)
         reader.start()
@@ -212,7 +215,7 @@ def draw(shown: list[tuple[float, Frame]]) -> str:
             f'<svg xmlns="{SVG}" role="img" viewBox="0 0 {width + 2 * MARGIN:g} '
             f'{height + 2 * MARGIN}">'
         ),
-        "<title>service-precheck waits until all services are ready</title>",
+        "<title>The gate waits for PostgreSQL and Redis, and then starts the application</title>",
         f"<style>\n{STYLE}",
         f".film{{{rest};animation:film {length:.2f}s step-end infinite}}",
         f"@keyframes film{{{''.join(moves)}}}",

@@ -119,7 +119,9 @@ def test_errors_name_the_typed_command(
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("command", "name"), [(CLI, "precheck"), (GATE, "service-precheck")])
-@pytest.mark.parametrize("arguments", ["db --bogus", "localhost -- nonesuch", "file:///a file:///b -t 1"])
+@pytest.mark.parametrize(
+    "arguments", ["db --bogus", "localhost -- nonesuch", "file:///a file:///b -t 1"]
+)
 def test_the_gate_names_the_typed_command(command: list[str], name: str, arguments: str) -> None:
     """No message of `precheck` mentions `service-precheck`, which the user may not know."""
     errors = run(*arguments.split(), command=command).stderr
@@ -136,9 +138,9 @@ def test_own_options_come_first(capsys: Capture) -> None:
     assert "#key=" in tls
 
 
-@pytest.mark.parametrize("file", ["", "README.md", "docs/README.md"])
+@pytest.mark.parametrize("file", ["", "README.md"])
 def test_the_three_steps(file: str) -> None:
-    """The overview and the front pages teach the same valid commands."""
+    """The overview and the README teach the same valid commands."""
     text = (SOURCE.parent / file).read_text() if file else overview()
     *_, first, second, third = (line for line in text.splitlines() if line.endswith("-- my-app"))
     assert first.strip() == "precheck auto -- my-app"

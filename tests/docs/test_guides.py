@@ -6,7 +6,6 @@ from __future__ import annotations
 import re
 import shlex
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -14,9 +13,8 @@ import yaml
 
 from service_precheck.cli.gate import understand
 from service_precheck.core.project import DEFAULT_IMAGE
-from tests.helpers.guides import DOCS, ROOT, blocks, commands, guide
-from tests.helpers.ports import free_port
-from tests.helpers.process import CLI, Gate, run
+from tests.helpers.guides import DOCS, ROOT, blocks, guide
+from tests.helpers.process import CLI, run
 
 RUN = re.compile(r"<!-- run -->\n```console\n\$ precheck (.*?)\n(.*?)```", re.DOTALL)
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
@@ -26,19 +24,6 @@ RUNS = [found for page in PAGES for found in RUN.findall(page.read_text())]
 def assert_shown(printed: str, shown: str) -> None:
     pattern = ".*".join(map(re.escape, shown.split("...\n")))
     assert re.fullmatch(pattern, printed, re.DOTALL), printed
-
-
-@pytest.mark.slow
-def test_first_success() -> None:
-    """The gate on the first page waits for the server, and then runs its command."""
-    port = str(free_port())
-    page = (DOCS / "README.md").read_text().replace("8000", port)
-    (_, *arguments), (_, *server) = commands(page.partition("## Try it")[2])[:2]
-    with Gate(*arguments) as gate:
-        gate.wait_output("[refused]")
-        with Gate(*server, command=[sys.executable]):
-            done = gate.wait()
-    assert (done.status, done.stdout) == (0, "started\n")
 
 
 @pytest.mark.slow

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.cli.gate import understand
 from service_precheck.cli.subcommands import overview
 from service_precheck.core.project import REPOSITORY
@@ -62,11 +63,10 @@ def test_make_targets_on_pages_exist() -> None:
                 assert name in targets, f"{page.name}: make {name}"
 
 
-def test_readme_manifest_is_valid() -> None:
-    """The manifest in the README is valid, and so are its gate's targets."""
-    _, block = re.findall(r"```yaml\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
-    (container,) = yaml.safe_load(block)["initContainers"]
-    assert len(understand(container["args"], {}).root.members) == len(container["args"])
+def test_readme_annotation_is_valid() -> None:
+    """The gate accepts the target in the README's annotation."""
+    (block,) = re.findall(r"```yaml\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
+    assert understand([yaml.safe_load(block)["annotations"][WAIT_FOR]], {}).root.members
 
 
 def test_cli_subcommands_on_pages_exist() -> None:
@@ -80,7 +80,7 @@ def test_cli_subcommands_on_pages_exist() -> None:
 
 def test_architecture_lists_every_package() -> None:
     """The architecture page lists each package in the layer that the import rules give it."""
-    page = (ROOT / "docs/explanations/architecture.md").read_text()
+    page = (ROOT / "contributing/architecture.md").read_text()
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())
     layers = project["tool"]["importlinter"]["contracts"][0]["layers"]
     assert set(re.findall(r"^\| (\d+) \| `(\w+)", page, re.MULTILINE)) == {
@@ -92,7 +92,7 @@ def test_architecture_lists_every_package() -> None:
 
 def test_architecture_names_files_that_exist() -> None:
     """Each path on the architecture page exists in the package or in the repository."""
-    page = (ROOT / "docs/explanations/architecture.md").read_text()
+    page = (ROOT / "contributing/architecture.md").read_text()
     for path in re.findall(r"`(\w+/[\w/.]*)`", page):
         assert (ROOT / "src/service_precheck" / path).exists() or (ROOT / path).exists(), path
 
@@ -100,6 +100,6 @@ def test_architecture_names_files_that_exist() -> None:
 def test_architecture_names_every_import_rule() -> None:
     """The architecture page has a rule for each contract of the import linter."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())
-    page = (ROOT / "docs/explanations/architecture.md").read_text()
+    page = (ROOT / "contributing/architecture.md").read_text()
     for contract in project["tool"]["importlinter"]["contracts"]:
         assert f"**{contract['name']}**" in page

@@ -69,7 +69,7 @@ def test_picture_shows_known_states_and_causes() -> None:
     assert causes
     assert causes <= set(Cause)
     ready = [row for row in shown[-1] if row[0] == f"{MARKS['ready']} ready"]
-    assert len(ready) == 3
+    assert len(ready) == 2
 
 
 def test_picture_of_the_monitor_is_current() -> None:
