@@ -1,6 +1,8 @@
 # The site's navigation. `make site` fails if it lacks a page.
 nav:
-  - Getting started: README.md
+  - Overview: README.md
+  - installation.md
+  - Tutorial: tutorial.md
   - Platforms:
       - Kubernetes: guides/kubernetes.md
       - kustomize: guides/kustomize.md
@@ -63,7 +65,6 @@ nav:
           - schemes/exec.md
   - Reference:
       - reference/targets.md
-      - reference/auto.md
       - reference/logins.md
       - reference/annotation.md
       - reference/migrations.md
@@ -72,18 +73,12 @@ nav:
       - reference/why.md
       - reference/lint.md
       - reference/inputs.md
-      - reference/extras.md
-      - reference/platforms.md
       - reference/library.md
       - reference/monitor.md
-      - reference/django.md
       - reference/action.md
       - reference/image.md
       - reference/stability.md
-  - Comparison:
+  - Explanations:
+      - explanations/waiting.md
       - explanations/alternatives.md
       - explanations/benchmarks.md
-  - Design:
-      - explanations/waiting.md
-      - explanations/architecture.md
-      - Decision records: decisions

@@ -12,7 +12,7 @@ import yaml
 from tests.examples.shop import APP, Shop
 from tests.helpers.action import Runner
 from tests.helpers.fixtures import Enter
-from tests.helpers.guides import DOCS, ROOT, blocks, commands, guide
+from tests.helpers.guides import ROOT, blocks, commands, guide
 from tests.helpers.netns import NetworkNamespace
 from tests.helpers.process import Gate, need
 from tests.protocols.postgresql.server import PostgreSQL
@@ -31,7 +31,7 @@ def append(path: Path, text: str) -> None:
 def test_django(shop: Shop, tmp_path: Path) -> None:
     """A new project waits for its database and its migrations, and then serves the endpoints."""
     page = guide("django")
-    in_settings, in_wsgi = blocks(page, "python")
+    in_settings, in_wsgi, _ = blocks(page, "python")
     _, wait, migrate, wait_for_migrations, serve = map(shlex.join, commands(page))
     with shop.run(tmp_path, "django-admin startproject blog .") as program:
         assert program.wait().status == 0
@@ -53,8 +53,8 @@ def test_django(shop: Shop, tmp_path: Path) -> None:
 
 
 def test_django_settings(shop: Shop, tmp_path: Path) -> None:
-    """The app accepts the setting `PRECHECK` as the reference shows it."""
-    (setting,) = blocks((DOCS / "reference/django.md").read_text(), "python")
+    """The app accepts the setting `PRECHECK` as the guide shows it."""
+    *_, setting = blocks(guide("django"), "python")
     example = (ROOT / "examples/python/django/shop/settings.py").read_text()
     broker = 'CELERY_BROKER_URL = "redis://queue.shop.svc"'
     (tmp_path / "settings.py").write_text(f"{example}\n{broker}\n{setting}")
