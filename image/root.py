@@ -113,7 +113,7 @@ class Layers:
         self.wheels = cache(
             partial(wheels.download, architecture=archive.architecture, offline=offline)
         )
-        self._libraries = _unpack(self.wheels(Variant.DEFAULT))
+        self._libraries = _strip(_unpack(self.wheels(Variant.DEFAULT)), toolchain)
         python = _standard_library(archive, (*OMITTED_MODULES, *FULL_MODULES))
         self._debian = self._complete(python, self._libraries)
         self._bottom = {
@@ -188,6 +188,14 @@ def _unpack(packages: Iterable[wheels.Wheel]) -> Layer:
         for wheel in packages
         for path, data in wheel.files().items()
         if not OMITTED_FILES.match(path)
+    }
+
+
+def _strip(layer: Layer, toolchain: Toolchain) -> Layer:
+    """Return the layer without the debugging symbols of its compiled modules."""
+    return {
+        path: replace(file, data=toolchain.strip(file.data)) if path.endswith(".so") else file
+        for path, file in layer.items()
     }
 
 

@@ -1,4 +1,4 @@
-"""Run Debian's Python, OpenSSL and patchelf from their unpacked packages.
+"""Run Debian's Python, OpenSSL, patchelf and strip from their unpacked packages.
 
 Bytecode depends on the version of Python, and compressed data on that of zlib. With the versions
 that are in the image, the same packages give the same digest on every machine.
@@ -23,6 +23,8 @@ LIBRARY_PACKAGES = (
     *("libc6", "libexpat1", "libffi8", "libgcc-s1", "libsqlite3-0"),
     *("libssl3t64", "libstdc++6", "libzstd1", "zlib1g"),
 )
+# Debian's strip for all architectures, and its library.
+STRIP_PACKAGES = ("binutils-multiarch", "libsframe1")
 COMPRESS = """
 import gzip, sys
 sys.stdout.buffer.write(gzip.compress(sys.stdin.buffer.read(), mtime=0))
@@ -74,6 +76,15 @@ class Toolchain:
             self._run(patchelf, "--set-interpreter", linker, file)
             return file.read_bytes()
 
+    def strip(self, library: bytes) -> bytes:
+        """Return a shared library without the symbols that only a debugger reads."""
+        (strip,) = self._archive.need(STRIP_PACKAGES[0]).folder.glob("usr/bin/*-strip")
+        with tempfile.TemporaryDirectory() as folder:
+            file = Path(folder, "library")
+            file.write_bytes(library)
+            self._run(strip, "--strip-unneeded", file)
+            return file.read_bytes()
+
     def _python(self, *arguments: str, stdin: bytes = b"") -> bytes:
         minimal, rest = (self._archive.need(name).folder for name in STDLIB_PACKAGES)
         environment = {
@@ -89,7 +100,8 @@ class Toolchain:
         self, *command: str | Path, stdin: bytes = b"", environment: dict[str, str] | None = None
     ) -> bytes:
         archive = self._archive
-        libraries = [str(archive.need(name).folder / archive.lib) for name in LIBRARY_PACKAGES]
+        packages = map(archive.need, (*LIBRARY_PACKAGES, *STRIP_PACKAGES))
+        libraries = [str(package.folder / archive.lib) for package in packages]
         linker = archive.need("libc6").folder / archive.dynamic_linker()
         result = subprocess.run(
             [linker, "--library-path", ":".join(libraries), *command],
