@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 import signal
 import socket
 import time
@@ -38,11 +39,6 @@ NAMES = {
 }
 
 Start = Callable[..., Container]
-IMPORT_MODULES = """
-import importlib, sys
-for name in sys.argv[1:]:
-    importlib.import_module(name)
-"""
 THREAD_AT_EXIT = """
 import threading, time
 threading.Thread(target=lambda: [time.sleep(0.0001) for _ in range(10**7)], daemon=True).start()
@@ -241,18 +237,19 @@ def test_explain_runs_next_to_a_waiting_gate(
 @pytest.mark.smoke
 def test_every_module_imports(start: Start) -> None:
     """The image can import each of our modules, and all that they import, even in functions."""
-    names = set()
+    statements = set()
     # Only the image `full` runs these. test_logins.py checks them there.
     of_extras = {SOURCE / "net/aws/chain.py", SOURCE / "protocols/sql/worker.py"}
     for path in set(SOURCE.rglob("*.py")) - of_extras - {SOURCE / "system/windows.py"}:
         # The integrations need the application's own framework.
         if path.name != "__main__.py" and not path.is_relative_to(SOURCE / "integrations"):
             parts = path.relative_to(SOURCE.parent).with_suffix("").parts
-            names |= {".".join(parts).removesuffix(".__init__"), *imported(path)}
+            statements |= {f"import {'.'.join(parts).removesuffix('.__init__')}", *imports(path)}
     # The monitor imports a server only if it runs in that server.
-    names = {name for name in names if not name.startswith(("celery", "gunicorn"))}
-    names.discard("service_precheck.system.windows")
-    with start("-I", "-c", IMPORT_MODULES, *sorted(names), entrypoint=[PYTHON]) as python:
+    elsewhere = re.compile(r"\b(celery|gunicorn|windows)\b")
+    lines = sorted(statement for statement in statements if not elsewhere.search(statement))
+    run_each = "import sys\nfor line in sys.argv[1:]: exec(line, {})"
+    with start("-I", "-c", run_each, *lines, entrypoint=[PYTHON]) as python:
         done = python.wait()
     assert (done.status, done.stderr) == (0, ""), done
 
@@ -333,14 +330,13 @@ def until(condition: Callable[[], bool], gate: Container) -> None:
         time.sleep(0.01)
 
 
-def imported(path: Path) -> Iterator[str]:
+def imports(path: Path) -> Iterator[str]:
+    """Yield the absolute import statements that a module can run."""
     todo: list[ast.AST] = [ast.parse(path.read_bytes())]
     while todo:
         node = todo.pop()
         if isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING":
             continue
         todo += ast.iter_child_nodes(node)
-        if isinstance(node, ast.Import):
-            yield from (alias.name for alias in node.names)
-        elif isinstance(node, ast.ImportFrom) and node.module and not node.level:
-            yield node.module
+        if isinstance(node, ast.Import) or (isinstance(node, ast.ImportFrom) and not node.level):
+            yield ast.unparse(node)
