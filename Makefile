@@ -96,6 +96,9 @@ LOCK = .venv-lock/bin/uv pip compile --quiet --python-version 3.11 --generate-ha
 	--no-emit-index-url --no-emit-find-links --no-emit-package service-precheck \
 	--custom-compile-command "make lock" $(ARGS)
 LIKE_DEV := --constraints requirements/dev.txt
+# Only rich's Markdown, syntax highlighting and tracebacks import these, and we use none of them.
+FOR_IMAGE := --python-platform linux $(LIKE_DEV) \
+	$(addprefix --no-emit-package=,markdown-it-py mdurl pygments)
 
 .PHONY: lock
 lock: PYTHON ?= $(call find-python,ensurepip)
@@ -110,9 +113,8 @@ lock: python ## pin the packages in requirements/ (ARGS=--upgrade)
 	$(LOCK) --universal --group test --all-extras pyproject.toml -o requirements/newest.txt
 	$(LOCK) --universal --group test --all-extras pyproject.toml -o requirements/lowest.txt \
 		--resolution lowest-direct
-	$(LOCK) --python-platform linux $(LIKE_DEV) --extra cli pyproject.toml -o requirements/image.txt
-	$(LOCK) --python-platform linux $(LIKE_DEV) --group drivers --all-extras pyproject.toml \
-		-o requirements/image-full.txt
+	$(LOCK) $(FOR_IMAGE) --extra cli pyproject.toml -o requirements/image.txt
+	$(LOCK) $(FOR_IMAGE) --group drivers --all-extras pyproject.toml -o requirements/image-full.txt
 	$(LOCK) --universal requirements/airflow.in -o requirements/airflow.txt
 	$(LOCK) --universal requirements/outages.in --extra cli pyproject.toml -o requirements/outages.txt
 

@@ -29,7 +29,7 @@ def size(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:  # noqa
     sizes = {GATE: [image_bytes(ROOT / "dist/image") / MEGA]}
     for name, program in programs.items():
         sizes[name] = [len(gzip.compress(program.read_bytes())) / MEGA]
-    yield Row("size/default", "compressed size", "MB", sizes, Goal(25, figure="max"))
+    yield Row("size/default", "compressed size", "MB", sizes, Goal(19, figure="max"))
     full = {GATE: [image_bytes(ROOT / "dist/image-full") / MEGA]}
     yield Row("size/full", "compressed size of the image `full`", "MB", full)
 

@@ -40,8 +40,8 @@ for name, bytecode, sources in pickle.load(sys.stdin.buffer):
 
 @pytest.mark.smoke
 def test_is_small(image: Image, variant: Variant) -> None:
-    """To pull the default image, a node downloads at most 25 MB. `full` has at most 40 MB."""
-    limit = 25_000_000 if variant is Variant.DEFAULT else 40_000_000
+    """To pull the default image, a node downloads at most 19 MB. `full` has at most 37 MB."""
+    limit = 19_000_000 if variant is Variant.DEFAULT else 37_000_000
     assert sum(layer["size"] for layer in image.manifest["layers"]) <= limit
 
 
