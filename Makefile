@@ -200,12 +200,10 @@ test-unknown:
 
 bench-local: dist/image.stamp
 	$(SERVERS) base services docker
-	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench $(if $(WAIT4X),--wait4x "$(WAIT4X)") $(ARGS)
 
 bench-cluster: dist/image.stamp
 	$(SERVERS) base cluster
-	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench.cluster $(ARGS)
 
 bench-outages: .venv/dev.stamp .venv/outages/stamp

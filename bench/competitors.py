@@ -18,6 +18,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Self
 
+from image import packages
+from image.toolchain import native_architecture
 from tools.servers.paths import cache
 
 from .launch import PYTHON, Failed
@@ -84,7 +86,7 @@ class InstalledPrograms:
         makers: dict[str, Callable[[], Competitor]] = {
             GATE: self._gate,
             WAIT4X: lambda: _wait4x(WAIT4X, wait4x),
-            DEBIAN: lambda: _wait4x(DEBIAN, _output(sys.executable, "-m", "tools.fetch_wait4x")),
+            DEBIAN: lambda: _wait4x(DEBIAN, str(debian_wait4x())),
             NSLOOKUP: self._nslookup,
             GETADDRINFO: self._getaddrinfo,
             WAIT_FOR_IT: _wait_for_it,
@@ -98,7 +100,7 @@ class InstalledPrograms:
                 continue
             try:
                 self.competitors[name] = make()
-            except (Failed, OSError, subprocess.SubprocessError) as error:
+            except (Failed, packages.Failed, OSError, subprocess.SubprocessError) as error:
                 output = getattr(error, "stderr", b"") or b""
                 self.missing[name] = f"{error} {output.decode(errors='replace')[-300:]}".strip()
 
@@ -185,18 +187,20 @@ def _health_check() -> Competitor:
     )
 
 
-def debian_package(name: str) -> tuple[Path, str]:
+def debian_package(name: str, suite: str = "bookworm") -> tuple[Path, str]:
     """Return the folder with the files of a Debian package, and the package's version."""
-    folder = cache() / name
-    if not (folder / "usr").exists():
-        with tempfile.TemporaryDirectory() as scratch:
-            apt = ["apt-get", "-qq", "-o", "APT::Sandbox::User=", "download", name]
-            subprocess.run(apt, check=True, cwd=scratch, capture_output=True, timeout=120)
-            (package,) = Path(scratch).glob("*.deb")
-            folder.mkdir(parents=True, exist_ok=True)
-            (folder / "version").write_text(package.name.split("_")[1])
-            subprocess.run(["dpkg", "-x", package, folder], check=True)
-    return folder, f"{(folder / 'version').read_text()} (Debian)"
+    architecture = native_architecture()
+    try:
+        # With the old package lists, each run measures the same version.
+        package = packages.Archive(architecture, suite=suite, update=False).need(name)
+    except packages.Failed:
+        package = packages.Archive(architecture, suite=suite).need(name)
+    return package.folder, f"{package.version} (Debian)"
+
+
+def debian_wait4x() -> Path:
+    """Return Debian's build of wait4x, which only the unstable suite has."""
+    return debian_package("wait4x", "sid")[0] / "usr/bin/wait4x"
 
 
 def _ours(name: str, version: str, program: str) -> Competitor:

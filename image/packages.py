@@ -2,7 +2,7 @@
 
 This module uses the machine's package sources, proxies and keys, but keeps its own package lists.
 It checks each package against the hash in Debian's signed index. It does not install packages or
-run their scripts.
+run their scripts. The image, the benchmarks and the test servers all use it.
 """
 
 from __future__ import annotations
@@ -63,16 +63,19 @@ class Package:
 
 
 class Archive:
-    """Debian's archive for one architecture."""
+    """Debian's archive for one architecture and suite."""
 
-    def __init__(self, architecture: str, cache: Path = CACHE, *, update: bool = True) -> None:
+    def __init__(
+        self, architecture: str, cache: Path = CACHE, *, suite: str = SUITE, update: bool = True
+    ) -> None:
         self.architecture = architecture
+        self._suite = suite
         # The folder with the shared libraries in each package.
         self.lib = f"usr/lib/{MACHINES[architecture]}-linux-gnu"
         self._debs = cache / "debs"
         self._unpacked = cache / "unpacked" / architecture
         self._packages: dict[str, Package | None] = {}
-        self._state = cache / "apt" / architecture
+        self._state = cache / "apt" / f"{suite}-{architecture}"
         for folder in ("lists/partial", "archives/partial", "sources"):
             (self._state / folder).mkdir(parents=True, exist_ok=True)
         self._debs.mkdir(parents=True, exist_ok=True)
@@ -91,7 +94,7 @@ class Archive:
         """Return a package, as `get` does, but raise Failed if there is none."""
         package = self.get(name)
         if package is None:
-            raise Failed(f"Debian {SUITE} has no package {name} for {self.architecture}")
+            raise Failed(f"Debian {self._suite} has no package {name} for {self.architecture}")
         return package
 
     def dynamic_linker(self) -> str:
@@ -122,13 +125,14 @@ class Archive:
         return Package(deb, folder)
 
     def _configure(self) -> None:
-        found = sources()
         for old in (self._state / "sources").iterdir():
             old.unlink()
-        for suffix, text in found.items():
-            (self._state / f"sources/debian.{suffix}").write_text(text)
+        write_sources(self._state / "sources", self._suite)
         (self._state / "status").touch()
         lines = settings()
+        if self._suite != SUITE:
+            # A local mirror may be out of date. Only the image needs the newest packages.
+            lines.append('Acquire::Check-Valid-Until "false";')
         lines += [
             f'{name} "{value}";'
             for name, value in {
@@ -188,37 +192,46 @@ def settings() -> list[str]:
     ]
 
 
-def sources() -> dict[str, str]:
-    """Return sources for our suite on the machine's mirrors, by file type.
+def write_sources(folder: Path, suite: str = SUITE) -> list[Path]:
+    """Write the files of `sources` into a folder, and return them. Raise Failed without any."""
+    files = {folder / f"debian.{suffix}": text for suffix, text in sources(suite).items()}
+    if not files:
+        raise Failed(
+            "this machine has no package sources for Debian 12 or 13; "
+            "to build the image, use `docker build .`"
+        )
+    for path, text in files.items():
+        path.write_text(text)
+    return list(files)
 
-    Raise Failed if there are none.
-    """
+
+def sources(suite: str) -> dict[str, str]:
+    """Return sources for a suite on the machine's mirrors, by file type."""
     stanzas: list[str] = []
     for path in sorted(ETC_APT.glob("sources.list.d/*.sources")):
-        for stanza in re.split(r"\n\s*\n", _with_our_suite(path)):
+        for stanza in re.split(r"\n\s*\n", _with_suite(path, suite)):
             lines = [line for line in stanza.splitlines() if not line.startswith("#")]
             suites = [s for line in lines if line.startswith("Suites:") for s in line.split()[1:]]
-            ours = suites and all(re.fullmatch(rf"{SUITE}(-updates|-security)?", s) for s in suites)
-            if ours and any(re.match(r"Types:.*\bdeb\b", line) for line in lines):
+            ours = suites and all(re.fullmatch(rf"{suite}(-updates|-security)?", s) for s in suites)
+            has_main = any(re.match(r"Components:.*\bmain\b", line) for line in lines)
+            if ours and has_main and any(re.match(r"Types:.*\bdeb\b", line) for line in lines):
                 kept = [line for line in lines if not line.startswith("Architectures:")]
                 stanzas.append("\n".join(kept))
     one_line = [
         re.sub(r"\barch=[^\s\]]+", "", line)
         for path in [ETC_APT / "sources.list", *sorted(ETC_APT.glob("sources.list.d/*.list"))]
         if path.exists()
-        for line in _with_our_suite(path).splitlines()
-        if re.match(rf"deb\s+(\[[^]]*\]\s+)?\S+\s+{SUITE}(-updates|-security)?\s", line)
+        for line in _with_suite(path, suite).splitlines()
+        if re.match(rf"deb\s+(\[[^]]*\]\s+)?\S+\s+{suite}(-updates|-security)?\s.*\bmain\b", line)
     ]
-    if not stanzas and not one_line:
-        raise Failed(
-            "this machine has no package sources for Debian 12 or 13; use `docker build .`"
-        )
     found = {"sources": "\n\n".join(stanzas), "list": "\n".join(one_line)}
     return {suffix: f"{text}\n" for suffix, text in found.items() if text}
 
 
-def _with_our_suite(path: Path) -> str:
-    return re.sub(_MACHINE_SUITE, SUITE, path.read_text())
+def _with_suite(path: Path, suite: str) -> str:
+    text = re.sub(_MACHINE_SUITE, suite, path.read_text())
+    # The unstable suite has no separate updates.
+    return re.sub(r"\bsid-(updates|security)\b", "", text)
 
 
 def _fields(control: str) -> dict[str, str]:

@@ -11,13 +11,13 @@ import sys
 from collections.abc import Iterator
 from functools import partial
 
+from bench.competitors import debian_wait4x
 from bench.results import Row
 from bench.session import Session, parser
 from tests.cluster.helpers import Object
 from tests.cluster.policy import installed
 from tests.operator.postgres import install_operator, with_volumes
 from tests.operator.stories import ANNOTATION, NO_GATE, Outcomes, Stories, miniflux
-from tools import fetch_wait4x
 from tools.cluster import cloudnative_pg
 from tools.cluster.images import REGISTRY, archive
 
@@ -44,7 +44,7 @@ def main() -> int:
 def measure(rounds: int) -> Iterator[Row]:
     """Yield the restarts in each story, and the time until the replaced pod is Ready."""
     results: list[dict[str, Outcomes]] = []
-    files = wait4x_files(fetch_wait4x.program())
+    files = wait4x_files(debian_wait4x())
     with running_cluster() as cluster:
         cluster.load(archive(WAIT4X, files, ["/wait4x"]))
         install_operator(cluster)

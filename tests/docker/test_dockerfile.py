@@ -39,8 +39,7 @@ def engine(own_image: Image) -> Iterator[Engine]:
         folder = engine.folder()
         (folder / "Dockerfile").write_text(BASE)
         (folder / "apt.conf").write_text("\n".join(packages.settings()))
-        for suffix, text in packages.sources().items():
-            (folder / f"debian.{suffix}").write_text(text)
+        packages.write_sources(folder)
         python("pip", "download", f"--dest={folder}", "--requirement=requirements/build.txt")
         for wheel in wheels.download(Variant.FULL, own_image.architecture, offline=True):
             (folder / wheel.filename).write_bytes(wheel.data)

@@ -29,7 +29,17 @@ STEP = re.compile(
 
 def follow(page: str, copy: Path) -> list[str]:
     """Copy the project, and make the edits that a page shows. Return the edited files."""
-    for name in ("bench", "contributing", "deploy", "docs", "examples", "src", "tests", "tools"):
+    for name in (
+        "bench",
+        "contributing",
+        "deploy",
+        "docs",
+        "examples",
+        "src",
+        "tests",
+        "image",
+        "tools",
+    ):
         shutil.copytree(ROOT / name, copy / name, ignore=shutil.ignore_patterns("__pycache__"))
     for pattern in ("*.md", "Makefile", "action.yml", "pyproject.toml"):
         for file in ROOT.glob(pattern):

@@ -6,26 +6,37 @@ from pathlib import Path
 
 import pytest
 
-from tools.servers import apt
+from image import packages
 
-MIRROR = "http://mirror.test/debian"
-FILES = {
-    "sources.list": f"deb {MIRROR}-security bookworm-security main\ndeb {MIRROR} bookworm main\n",
-    "sources.list.d/debian.sources": (
-        f"Types: deb\nURIs: {MIRROR}\nSuites: bookworm\nComponents: main\n"
-    ),
+FORMATS = {
+    "sources.list": "deb http://mirror.test {} {}\n",
+    "sources.list.d/a.sources": "Types: deb\nURIs: http://a.test\nSuites: {}\nComponents: {}\n",
 }
 
 
-@pytest.mark.parametrize("name", FILES)
-def test_mirror(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, name: str) -> None:
-    """Either file is enough, but only on Debian."""
-    release = {"ID": "debian", "VERSION_CODENAME": "bookworm"}
-    monkeypatch.setattr("platform.freedesktop_os_release", lambda: release)
-    monkeypatch.setattr(apt, "ETC", tmp_path)
+@pytest.mark.parametrize("name", FORMATS)
+@pytest.mark.parametrize(
+    ("machine", "component", "suite", "expected"),
+    [
+        ("bookworm", "main", "sid", ["sid"]),
+        ("bookworm-security", "main", "trixie", ["trixie-security"]),
+        ("bookworm-security", "main", "sid", []),
+        ("bookworm", "stable", "sid", []),
+        ("noble", "main", "sid", []),
+    ],
+)
+def test_mirror(
+    monkeypatch: pytest.MonkeyPatch,
+    tmp_path: Path,
+    name: str,
+    machine: str,
+    component: str,
+    suite: str,
+    expected: list[str],
+) -> None:
+    """Either file is enough. Ubuntu's and Docker's sources do not count, and sid has no updates."""
+    monkeypatch.setattr(packages, "ETC_APT", tmp_path)
     (tmp_path / "sources.list.d").mkdir()
-    (tmp_path / name).write_text(FILES[name])
-    assert apt.sources_file() == tmp_path / name
-    assert apt.source("sid") == f"Types: deb\nSuites: sid\nComponents: main\nURIs: {MIRROR}\n"
-    release["ID"] = "ubuntu"
-    assert (apt.sources_file(), apt.source("sid")) == (None, None)
+    (tmp_path / name).write_text(FORMATS[name].format(machine, component))
+    found = list(packages.sources(suite).values())
+    assert found == [FORMATS[name].format(wanted, "main") for wanted in expected]

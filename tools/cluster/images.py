@@ -16,7 +16,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tools.servers import apt
+from image.packages import sources, write_sources
 from tools.servers.paths import cache
 
 from .settings import BIN
@@ -112,7 +112,7 @@ def shared_libraries(program: Path) -> dict[str, tuple[bytes, int]]:
 
 def can_bootstrap() -> bool:
     """Return whether this machine can run `bootstrap`: it needs root, Debian and mmdebstrap."""
-    return os.geteuid() == 0 and bool(apt.sources_file() and shutil.which("mmdebstrap"))
+    return os.geteuid() == 0 and bool(sources(SUITE) and shutil.which("mmdebstrap"))
 
 
 def bootstrap(packages: Sequence[str], commands: Sequence[str] = ()) -> bytes:
@@ -136,7 +136,8 @@ def bootstrap(packages: Sequence[str], commands: Sequence[str] = ()) -> bytes:
                     f'--customize-hook=chroot "$1" sh -c {shlex.quote(command)}'
                     for command in commands
                 ),
-                *(SUITE, str(root), str(apt.sources_file())),
+                *(SUITE, str(root)),
+                *write_sources(Path(work), SUITE),
             ],
             stdin=subprocess.DEVNULL,
             check=True,

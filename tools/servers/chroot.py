@@ -9,7 +9,8 @@ import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
-from . import apt
+from image.packages import sources, write_sources
+
 from .paths import cache
 
 
@@ -59,15 +60,12 @@ def install(*roots: Root) -> None:
 
 
 def _create(root: Root) -> None:
-    source = apt.source(root.suite)
-    if os.geteuid() != 0 or source is None or not shutil.which("mmdebstrap"):
+    if os.geteuid() != 0 or not sources(root.suite) or not shutil.which("mmdebstrap"):
         print("not installed, because this needs root, Debian and mmdebstrap:", *root.packages)
         return
     print(f"installing from Debian {root.suite} (takes a minute):", *root.packages, flush=True)
     cache().mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=cache()) as work:
-        sources = Path(work, "debian.sources")
-        sources.write_text(source)
         partial = Path(work, "root")
         subprocess.run(
             [
@@ -76,7 +74,8 @@ def _create(root: Root) -> None:
                 # A local mirror may be out of date. Without this option, apt would refuse its
                 # expired package list.
                 '--aptopt=Acquire::Check-Valid-Until "false"',
-                *(root.suite, str(partial), str(sources)),
+                *(root.suite, str(partial)),
+                *write_sources(Path(work), root.suite),
             ],
             stdin=subprocess.DEVNULL,
             check=True,
