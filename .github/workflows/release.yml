@@ -137,7 +137,7 @@ jobs:
           name: dist
           path: dist
       - run: mkdir upload && mv dist/service_precheck-* upload/
-      - uses: pypa/gh-action-pypi-publish@release/v1
+      - uses: pypa/gh-action-pypi-publish@release/v1 # zizmor: ignore[unpinned-uses] see RELEASING.md
         with:
           packages-dir: upload
           # An earlier attempt may have uploaded one of the two files.
