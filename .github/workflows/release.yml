@@ -59,6 +59,7 @@ jobs:
     needs: [build, build-site]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
+    environment: release
     permissions:
       contents: read
       packages: write
@@ -103,6 +104,7 @@ jobs:
     needs: [image, site]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
+    environment: release
     permissions:
       contents: write
     steps:

@@ -141,6 +141,13 @@ def test_upload_comes_last() -> None:
 
 
 @pytest.mark.smoke
+def test_publishing_needs_an_environment() -> None:
+    """Each job that may write runs in an environment, which the repository's owner protects."""
+    jobs = yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())["jobs"].values()
+    assert all("environment" in job for job in jobs if "permissions" in job)
+
+
+@pytest.mark.smoke
 def test_github_runs_both_levels() -> None:
     """GitHub runs `.ci/run` for each change, and all suites every night."""
     assert "run: .ci/run\n" in (ROOT / ".github/workflows/ci.yml").read_text()
