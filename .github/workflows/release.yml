@@ -85,7 +85,7 @@ jobs:
           NAME: ${{ vars.REGISTRY_USER || github.actor }}
           PASSWORD: ${{ secrets.REGISTRY_PASSWORD || github.token }}
       - id: push
-        run: make .venv/dev.stamp && .venv/bin/python -m image.release image
+        run: PYTHONPATH=src python3 -m image.release image
 
   site:
     needs: image

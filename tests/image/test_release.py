@@ -34,10 +34,11 @@ def artefacts(dist: Path) -> Path:
 
 
 def release(subcommand: str, dist: Path, **environment: str) -> subprocess.CompletedProcess[str]:
+    """Run a subcommand without any installed packages, as the publishing job does."""
     return subprocess.run(
-        [sys.executable, "-m", "image.release", subcommand],
+        [sys.executable, "-S", "-m", "image.release", subcommand],
         cwd=ROOT,
-        env={**os.environ, "PRECHECK_TEST_DIST": str(dist), **environment},
+        env={**os.environ, "PYTHONPATH": "src", "PRECHECK_TEST_DIST": str(dist), **environment},
         capture_output=True,
         text=True,
     )
