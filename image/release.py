@@ -38,6 +38,8 @@ from .variants import Variant
 
 ROOT = Path(__file__).resolve().parent.parent
 DIST = Path(os.environ.get("PRECHECK_TEST_DIST", ROOT / "dist"))
+# Until `make names` has run, only the text before the image tells it from the project's name.
+IMAGE_IN_DEPLOY = re.compile(rf'(?P<before>image: "?|newName: |== "){re.escape(IMAGE)}(:[\w.]+)?')
 REGISTRY = """
 version: 0.1
 storage:
@@ -95,32 +97,38 @@ def check() -> None:
         problems += _metadata(version)
     if problems:
         raise Failed("; ".join(problems))
-    artefacts += pack_deploy(version, DIST)
+    artefacts += pack_deploy(version, f"{IMAGE}:{version}@{_digest(Variant.DEFAULT)}", DIST)
     sums = [f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}" for path in artefacts]
     (DIST / "SHA256SUMS").write_text("\n".join(sums) + "\n")
     print(*sums, sep="\n")
 
 
-def pack_deploy(version: str, destination: Path) -> list[Path]:
-    """Write the release's files for the folder `deploy`, and return their paths."""
+def pack_deploy(version: str, image: str, destination: Path) -> list[Path]:
+    """Write the release's files for the folder `deploy` with this image, and return their paths."""
     deploy = ROOT / "deploy"
-    contents = {path.name: path.read_bytes() for path in sorted(deploy.glob("*.yaml"))}
+    contents = {path.name: _with_image(path, image) for path in sorted(deploy.glob("*.yaml"))}
     for name in ("chart", "component"):
-        contents[f"service-precheck-{name}-{version}.tgz"] = _archive(deploy / name)
+        contents[f"service-precheck-{name}-{version}.tgz"] = _archive(deploy / name, image)
     for name, data in contents.items():
         (destination / name).write_bytes(data)
     return [destination / name for name in contents]
 
 
-def _archive(folder: Path) -> bytes:
+def _archive(folder: Path, image: str) -> bytes:
     """Return a folder in the format of a Helm chart's archive, with the same bytes each time."""
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
         for path in sorted(filter(Path.is_file, folder.rglob("*"))):
             entry = tarfile.TarInfo(f"service-precheck/{path.relative_to(folder)}")
-            entry.size = path.stat().st_size
-            archive.addfile(entry, io.BytesIO(path.read_bytes()))
+            data = _with_image(path, image)
+            entry.size = len(data)
+            archive.addfile(entry, io.BytesIO(data))
     return gzip.compress(packed.getvalue(), mtime=0)
+
+
+def _with_image(path: Path, image: str) -> bytes:
+    """Return a file of `deploy` with another reference in the place of our image."""
+    return IMAGE_IN_DEPLOY.sub(rf"\g<before>{image}", path.read_text()).encode()
 
 
 def release() -> None:
@@ -149,12 +157,12 @@ def publish(image: str, version: str, sign: Callable[[list[str]], None]) -> list
     `sign` runs a command of cosign. No tag moves before both images are signed and public. If this
     raises Failed, you can call it again.
     """
-    for variant in Variant:
-        digest = _push(variant, image, version)
+    digests = {variant: _push(variant, image, version) for variant in Variant}
+    for variant, digest in digests.items():
         for command in _signing(variant, f"{image}@{digest}"):
             sign(command)
     # The owner can make the chart public together with the image only if both exist.
-    _push_chart(chart_of(image), version)
+    _push_chart(chart_of(image), version, f"{image}:{version}@{digests[Variant.DEFAULT]}")
     tags = {name: _public_tags(name) for name in (image, chart_of(image))}
     moving = moving_tags(version, tags[image])
     for variant in Variant:
@@ -217,10 +225,16 @@ def _artefacts(version: str) -> list[Path]:
     return [DIST / file for file in files]
 
 
+def _digest(variant: Variant) -> str:
+    """Return the digest of an image, which covers all architectures."""
+    with tarfile.open(DIST / variant.archive) as archive:
+        return str(json.loads(_read(archive, "index.json"))["manifests"][0]["digest"])
+
+
 def _labels(variant: Variant, version: str) -> list[str]:
     """Return the errors in the image's labels and in its bill of materials."""
+    digest = _digest(variant)
     with tarfile.open(DIST / variant.archive) as archive:
-        digest = json.loads(_read(archive, "index.json"))["manifests"][0]["digest"]
         index = json.loads(_read(archive, f"blobs/sha256/{digest.removeprefix('sha256:')}"))
     labelled = index["annotations"]["org.opencontainers.image.version"]
     bill = json.loads((DIST / variant.bill).read_text())["documentNamespace"]
@@ -252,9 +266,9 @@ def _push(variant: Variant, image: str, tag: str) -> str:
     return _copy(f"oci-archive:{DIST / variant.archive}", f"{image}:{variant.tag(tag)}")
 
 
-def _push_chart(repository: str, version: str) -> None:
+def _push_chart(repository: str, version: str, image: str) -> None:
     with tempfile.TemporaryDirectory() as folder:
-        write_artifact(Path(folder), _archive(ROOT / "deploy/chart"), version)
+        write_artifact(Path(folder), _archive(ROOT / "deploy/chart", image), version)
         _copy(f"dir:{folder}", f"{repository}:{chart_version(version)}")
 
 

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from image.release import pack_deploy
-from service_precheck.core.project import VERSION
+from service_precheck.core.project import IMAGE, VERSION
 from service_precheck.stack.model.api.injection import COMPONENT_GATE, CONTAINER, INJECT
 from tests.helpers.deploy import Object, helm_template, with_component
 from tests.helpers.guides import blocks, guide
@@ -22,6 +22,8 @@ pytestmark = [pytest.mark.system, pytest.mark.smoke]
 
 POLICY = "MutatingAdmissionPolicy"
 V1, BETA = "admissionregistration.k8s.io/v1", "admissionregistration.k8s.io/v1beta1"
+DIGEST = f"sha256:{'a' * 64}"
+PINNED = f"{IMAGE}:{VERSION}@{DIGEST}"
 SERVERS = workload("db"), service("db")
 APP = {"name": "app", "image": "x", "env": [{"name": "HOST", "value": "db"}]}
 
@@ -39,11 +41,39 @@ def labelled(targets: str = "env(HOST):80", **pod: object) -> Object:
 
 def test_the_file_is_current(tmp_path: Path) -> None:
     """A release's `policy.yaml` is what `make docs` would write from the release's chart."""
-    pack_deploy(VERSION, tmp_path)
+    pack_deploy(VERSION, PINNED, tmp_path)
     chart = tmp_path / f"service-precheck-chart-{VERSION}.tgz"
     text = (tmp_path / "policy.yaml").read_text()
     assert text == policy_file(need_cached("helm"), chart)
     assert [item["kind"] for item in objects(text)] == [POLICY, f"{POLICY}Binding"]
+    assert f'image: "{PINNED}"' in text
+
+
+@pytest.mark.parametrize(
+    ("override", "image"),
+    [
+        ({}, PINNED),
+        ({"newName": "mirror.example/gate"}, f"mirror.example/gate:{VERSION}@{DIGEST}"),
+        ({"newName": "own.example/gate", "newTag": "1"}, "own.example/gate:1"),
+        ({"newTag": f"{VERSION}-full"}, f"{IMAGE}:{VERSION}-full"),
+    ],
+)
+def test_the_released_component(override: Object, image: str, tmp_path: Path) -> None:
+    """Workloads and HelmReleases get the digest. A new name keeps it, and a new tag drops it."""
+    *_, archive = pack_deploy(VERSION, PINNED, tmp_path)
+    subprocess.run(["tar", "-xf", archive], cwd=tmp_path, check=True)
+    release: Object = {
+        "apiVersion": "helm.toolkit.fluxcd.io/v2",
+        "kind": "HelmRelease",
+        "metadata": {"name": "shop", "labels": {INJECT: "true"}},
+        "spec": {"postRenderers": []},
+    }
+    images = [{"name": IMAGE, **override}]
+    component = tmp_path / "service-precheck"
+    web, release = with_component(labelled(), release, component=component, images=images)
+    assert web["spec"]["template"]["spec"]["initContainers"][0]["image"] == image
+    assert release["spec"]["postRenderers"][0]["kustomize"]["images"][0]["newName"] == image
+    assert verdicts(web, *SERVERS) == []
 
 
 @pytest.mark.parametrize(

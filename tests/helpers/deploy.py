@@ -29,11 +29,13 @@ def image_fields(image: str) -> Object:
     return {"images": [{"name": IMAGE, "newName": name, "newTag": tag}]}
 
 
-def with_component(*objects: Object, **fields: object) -> list[Object]:
+def with_component(
+    *objects: Object, component: Path = DEPLOY / "component", **fields: object
+) -> list[Object]:
     """Return objects as the Component changes them. `fields` belong to the kustomization."""
     kustomization = {"resources": ["objects.yaml"], "components": ["component"], **fields}
     with tempfile.TemporaryDirectory() as folder:
-        shutil.copytree(DEPLOY / "component", Path(folder, "component"))
+        shutil.copytree(component, Path(folder, "component"))
         Path(folder, "objects.yaml").write_text("\n---\n".join(map(json.dumps, objects)))
         Path(folder, "kustomization.yaml").write_text(json.dumps(kustomization))
         built = subprocess.check_output([need_cached("kustomize"), "build", folder])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
@@ -44,6 +45,10 @@ def release(subcommand: str, dist: Path, **environment: str) -> subprocess.Compl
     )
 
 
+def digest(dist: Path) -> str:
+    return str(json.loads((dist / "image/index.json").read_text())["manifests"][0]["digest"])
+
+
 def test_dry_run_does_everything_except_signing_and_uploading(artefacts: Path) -> None:
     """The dry run writes the checksums, pushes to a local registry, and prints the remaining
     commands."""
@@ -55,6 +60,7 @@ def test_dry_run_does_everything_except_signing_and_uploading(artefacts: Path) -
     assert len(set(signed)) == 2
     assert f"/service-precheck:{VERSION}-full\n" in done.stdout
     assert f"would upload: service_precheck-{VERSION}-py3-none-any.whl" in done.stdout
+    assert f':{VERSION}@{digest(artefacts)}"' in (artefacts / "policy.yaml").read_text()
     sums = subprocess.run(["sha256sum", "--check", "SHA256SUMS"], cwd=artefacts)
     assert sums.returncode == 0
 
@@ -122,16 +128,18 @@ def test_stops_while_the_image_is_private(
         assert b"latest" in subprocess.check_output(listing)
 
 
-@pytest.mark.usefixtures("dist")
-def test_helm_reads_the_published_chart(tmp_path: Path) -> None:
-    """Helm finds the newest version in the registry, and renders the policy."""
+def test_helm_reads_the_published_chart(dist: Path, tmp_path: Path) -> None:
+    """Helm finds the newest version in the registry. The gate and the hook get the image by its
+    digest, unless the user names another image."""
     with oci_registry(tmp_path) as address:
-        publish(f"{address}/owner/service-precheck", VERSION, sign=print)
+        image = f"{address}/owner/service-precheck"
+        publish(image, VERSION, sign=print)
         chart = f"oci://{address}/owner/charts/service-precheck"
-        rendered = subprocess.check_output(
-            [need_cached("helm"), "template", chart, "--plain-http"], text=True
-        )
-    assert "kind: MutatingAdmissionPolicy\n" in rendered
+        template = [need_cached("helm"), "template", chart, "--plain-http"]
+        default = subprocess.check_output(template, text=True)
+        own = subprocess.check_output([*template, "--set=image=own:1"], text=True)
+    assert re.findall(r'image: "(.*)"', default) == [f"{image}:{VERSION}@{digest(dist)}"] * 2
+    assert re.findall(r'image: "(.*)"', own) == ["own:1"] * 2
 
 
 def test_upload_comes_last() -> None:

@@ -557,7 +557,14 @@ def test_a_program_in_the_image_of_the_gate(
 @pytest.mark.parametrize("target", ["mssql://app@b:80/shop", "postgresql://app@b:80#aws-iam"])
 @pytest.mark.parametrize(
     ("suffix", "is_missing"),
-    [("", True), (":0.2.0", True), (":full", False), (":0.2.0-full", False), ("@sha256:0", False)],
+    [
+        ("", True),
+        (":0.2.0", True),
+        (":0.2.0@sha256:0", True),
+        (":full", False),
+        (":0.2.0-full", False),
+        ("@sha256:0", False),
+    ],
 )
 def test_an_extra_in_the_image_of_the_gate(target: str, suffix: str, *, is_missing: bool) -> None:
     """A target that needs an extra is an error only with the default image."""

@@ -92,6 +92,15 @@ def test_causes_that_only_the_gate_sees(line: str, fault: Fault) -> None:
     assert not any("get secret" in request for request in snapshot.requests)
 
 
+def test_a_gate_whose_image_has_a_digest() -> None:
+    """`why` gives the same answer if the image has the form that a release writes."""
+    snapshot = waiting_for_api("api:80: refused the connection [refused]")
+    answer = expect(snapshot, "web", API_REFUSES).text
+    (gate,) = snapshot.manifest("Pod", "web")["spec"]["initContainers"]
+    gate["image"] = f"registry.example:5000/service-precheck:1.0.0@sha256:{'a' * 64}"
+    assert expect(snapshot, "web", API_REFUSES).text == answer
+
+
 def test_a_dependency_that_has_just_become_ready() -> None:
     """A gate needs a moment to notice that its dependency is ready.
 
