@@ -1,11 +1,11 @@
 """Release the files in `dist`, which `make release-dry-run` builds.
 
     python -m image.release check     check that all versions agree, pack `deploy`, write SHA256SUMS
-    python -m image.release image     check, then push the images and the chart, and sign the images
-    python -m image.release dry-run   check, then push them to a temporary local registry
+    python -m image.release image     check, then push the images and the chart, and sign them
+    python -m image.release dry-run   check, then do the same with a temporary local registry
 
-A dry run cannot sign or upload anything, because this needs the identity of the CI job. It prints
-the commands that a release would run. $RELEASE_TAG is the tag of the release, if there is one.
+A release signs with the identity of the CI job. A dry run signs with a temporary key instead.
+$RELEASE_TAG is the tag of the release, if there is one.
 """
 
 from __future__ import annotations
@@ -33,7 +33,8 @@ from pathlib import Path
 from service_precheck.core.project import IMAGE, IS_PUBLISHED, REPOSITORY
 
 from .chart import chart_of, chart_version, write_artifact
-from .packages import Failed
+from .packages import Archive, Failed
+from .toolchain import native_architecture
 from .variants import Variant
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -132,11 +133,11 @@ def _with_image(path: Path, image: str) -> bytes:
 
 
 def release() -> None:
-    """Push the images and sign them. Raise Failed if a step fails."""
+    """Push the images and the chart, and sign them. Raise Failed if a step fails."""
     if not IS_PUBLISHED:
         raise Failed("the image has no registry; run `make names` as in RELEASING.md")
     check()
-    moved = publish(IMAGE, _version(), sign=_run)
+    moved = publish(IMAGE, _version(), sign=lambda words: _run(["cosign", *words]))
     # The site and the release's page follow `latest`.
     if output := os.environ.get("GITHUB_OUTPUT"):
         with open(output, "a") as file:
@@ -144,25 +145,36 @@ def release() -> None:
 
 
 def dry_run() -> None:
-    """Do everything except signing and uploading. Raise Failed if a step fails."""
+    """Publish to a local registry, and verify the signatures. Raise Failed if a step fails."""
     check()
-    with _registry() as address:
-        publish(f"{address}/service-precheck", _version(), sign=_announce)
-    print("a release would upload:", *(path.name for path in _artefacts(_version())[:2]))
+    version = _version()
+    cosign = Archive(native_architecture(), update=False).need("cosign").folder / "usr/bin/cosign"
+    os.environ["COSIGN_PASSWORD"] = ""
+    with _registry() as address, tempfile.TemporaryDirectory() as folder:
+        image, key = f"{address}/service-precheck", f"{folder}/cosign"
+        _run([str(cosign), "generate-key-pair", f"--output-key-prefix={key}"])
+        private = [f"--key={key}.key", "--tlog-upload=false"]
+        publish(image, version, sign=lambda words: _run([str(cosign), *words, *private]))
+        signed = [f"{image}:{variant.tag(version)}" for variant in Variant]
+        signed.append(f"{chart_of(image)}:{chart_version(version)}")
+        _run([str(cosign), "verify", f"--key={key}.pub", "--insecure-ignore-tlog", *signed])
+    print("a release would upload:", *(path.name for path in _artefacts(version)[:2]))
 
 
 def publish(image: str, version: str, sign: Callable[[list[str]], None]) -> list[str]:
     """Push the chart and both images, and return the moving tags of the default image.
 
-    `sign` runs a command of cosign. No tag moves before both images are signed and public. If this
+    `sign` runs cosign with some arguments. No tag moves before all are signed and public. If this
     raises Failed, you can call it again.
     """
     digests = {variant: _push(variant, image, version) for variant in Variant}
     for variant, digest in digests.items():
-        for command in _signing(variant, f"{image}@{digest}"):
-            sign(command)
+        sign(["sign", "--yes", "--recursive", f"{image}@{digest}"])
+        bill = f"--predicate={DIST / variant.bill}"
+        sign(["attest", "--yes", "--type=spdxjson", bill, f"{image}@{digest}"])
     # The owner can make the chart public together with the image only if both exist.
-    _push_chart(chart_of(image), version, f"{image}:{version}@{digests[Variant.DEFAULT]}")
+    chart = _push_chart(chart_of(image), version, f"{image}:{version}@{digests[Variant.DEFAULT]}")
+    sign(["sign", "--yes", f"{chart_of(image)}@{chart}"])
     tags = {name: _public_tags(name) for name in (image, chart_of(image))}
     moving = moving_tags(version, tags[image])
     for variant in Variant:
@@ -207,10 +219,6 @@ def _public_tags(image: str) -> list[str]:
 def _has_tls(image: str) -> bool:
     """Return False for the local registry of a rehearsal."""
     return not image.startswith("127.0.0.1:")
-
-
-def _announce(command: list[str]) -> None:
-    print("a release would run:", shlex.join(command))
 
 
 def _version() -> str:
@@ -266,10 +274,11 @@ def _push(variant: Variant, image: str, tag: str) -> str:
     return _copy(f"oci-archive:{DIST / variant.archive}", f"{image}:{variant.tag(tag)}")
 
 
-def _push_chart(repository: str, version: str, image: str) -> None:
+def _push_chart(repository: str, version: str, image: str) -> str:
+    """Push a chart that uses this image, and return the chart's digest."""
     with tempfile.TemporaryDirectory() as folder:
         write_artifact(Path(folder), _archive(ROOT / "deploy/chart", image), version)
-        _copy(f"dir:{folder}", f"{repository}:{chart_version(version)}")
+        return _copy(f"dir:{folder}", f"{repository}:{chart_version(version)}")
 
 
 def _copy(source: str, reference: str) -> str:
@@ -282,18 +291,6 @@ def _copy(source: str, reference: str) -> str:
         options = ["--quiet", "--retry-times=3", f"--dest-tls-verify={_has_tls(reference)}"]
         _run([*command, *options, source, f"docker://{reference}"])
         return Path(digest.name).read_text().strip()
-
-
-def _signing(variant: Variant, image: str) -> list[list[str]]:
-    """Return the commands that sign an image.
-
-    They need no key: CI confirms the identity of the job.
-    """
-    predicate = ["--type", "spdxjson", "--predicate", str(DIST / variant.bill)]
-    return [
-        ["cosign", "sign", "--yes", "--recursive", image],
-        ["cosign", "attest", "--yes", *predicate, image],
-    ]
 
 
 def _run(command: list[str]) -> None:

@@ -49,15 +49,16 @@ def digest(dist: Path) -> str:
     return str(json.loads((dist / "image/index.json").read_text())["manifests"][0]["digest"])
 
 
-def test_dry_run_does_everything_except_signing_and_uploading(artefacts: Path) -> None:
-    """The dry run writes the checksums, pushes to a local registry, and prints the remaining
-    commands."""
+def test_dry_run_does_everything_except_uploading(artefacts: Path) -> None:
+    """The dry run writes the files and their checksums. In a local registry, cosign accepts the
+    signatures of both images and of the chart."""
     need("docker-registry", "docker-registry")
     need("skopeo", "skopeo")
     done = release("dry-run", artefacts)
     assert done.returncode == 0, done.stderr
-    signed = re.findall(r"would run: cosign sign .*@(sha256:\w{64})", done.stdout)
-    assert len(set(signed)) == 2
+    verified = re.findall(r'"docker-manifest-digest":"(.*?)"', done.stdout)
+    assert len(set(verified)) == 3
+    assert digest(artefacts) in verified
     assert f"/service-precheck:{VERSION}-full\n" in done.stdout
     assert f"would upload: service_precheck-{VERSION}-py3-none-any.whl" in done.stdout
     assert f':{VERSION}@{digest(artefacts)}"' in (artefacts / "policy.yaml").read_text()
