@@ -145,7 +145,7 @@ def test_the_three_steps(file: str) -> None:
     *_, first, second, third = (line for line in text.splitlines() if line.endswith("-- my-app"))
     assert first.strip() == "precheck auto -- my-app"
     assert second.strip() == "precheck 'auto#login' -- my-app"
-    assert "#migration=" in third
+    assert "#column=" in third
     for line in (second, third):
         understand(shlex.split(line)[1:], {"DATABASE_URL": "postgres://app:secret@db/shop"})
 

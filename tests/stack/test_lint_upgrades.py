@@ -251,10 +251,10 @@ def test_the_schema_replaces_a_migration() -> None:
     main = shell("serve", "main", DATABASE_URL="postgres://app:hunter2@db/shop")
     client = with_pod(workload("shop", "kube://job/migrate"), containers=[main])
     (finding,) = found(client)
-    assert "env(DATABASE_URL)#migration=ID" in finding.remedy
+    assert "env(DATABASE_URL)#column=TABLE.COLUMN" in finding.remedy
     assert "hunter2" not in finding.remedy
     (gate,) = client["spec"]["template"]["spec"]["initContainers"]
-    gate.update(args=["env(DATABASE_URL)#migration=10"], env=main["env"])
+    gate.update(args=["env(DATABASE_URL)#migration-tool=rails#migration=10"], env=main["env"])
     assert found(client) == []
 
 

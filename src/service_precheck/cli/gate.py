@@ -53,7 +53,7 @@ targets:
   auto                          the servers in the environment variables
   auto#login                    the same, with the application's own logins
   env(DB_HOST)                  the login that this variable belongs to
-  env(DB_HOST)#migration=42     the same, and this migration must have run
+  env(DB_HOST)#column=cart.id   the same, and this column must exist
   mysql-0.mysql.shop.svc        a name that must resolve
   mysql-read.shop.svc:3306      a port that must accept connections
   http://api.shop.svc/healthz   an endpoint that must return a 2xx status

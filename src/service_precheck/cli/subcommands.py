@@ -15,7 +15,7 @@ Wait for the servers in the environment variables, then start your application:
 Also log in, with the user and the password in these variables:
   precheck 'auto#login' -- my-app
 Also require something more, such as a migration:
-  precheck 'auto#login' 'env(DATABASE_URL)#migration=42' -- my-app
+  precheck 'auto#login' 'env(DATABASE_URL)#column=orders.note' -- my-app
 
 usage: {command} [OPTIONS] TARGET... [-- COMMAND [ARG...]]
        {command} SUBCOMMAND [...]

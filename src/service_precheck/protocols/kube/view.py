@@ -24,7 +24,7 @@ from .upgrades import with_age, with_serving_pods, with_serving_primary
 _MISSING_JOB = (
     "if the job was deleted, create it again; if Kubernetes deleted it after it finished, also "
     "remove ttlSecondsAfterFinished from the job, or wait for what it creates, such as a schema: "
-    "mysql://USER@HOST/DATABASE#migration=ID"
+    "mysql://USER@HOST/DATABASE#column=TABLE.COLUMN"
 )
 # A verdict names at most this many objects, and only counts the others.
 MAX_NAMED_OBJECTS = 5

@@ -107,8 +107,10 @@ def _wait_for_result(job: Workload | None, client: Workload, stack: Stack) -> st
         return "wait for what the Job creates instead"
     database = _database(client, stack)
     if job and database:
-        return f"wait for the schema instead, with {database}#migration=ID"
-    return "wait for what the Job creates, as in postgresql://USER@HOST/DATABASE#migration=ID"
+        return f"wait for the schema instead, with {database}#column=TABLE.COLUMN"
+    return (
+        "wait for what the Job creates, as in postgresql://USER@HOST/DATABASE#column=TABLE.COLUMN"
+    )
 
 
 def _database(client: Workload, stack: Stack) -> str:
