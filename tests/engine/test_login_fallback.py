@@ -76,7 +76,12 @@ def test_the_gate_warns_once(url: str) -> None:
     "more",
     [
         *("#role=primary", "#max-lag=1s", "#table=a", "#column=a.b", "#privilege=create"),
-        *("#extension=vector", "#migration=1", "#query=SELECT 1", "?target_session_attrs=primary"),
+        *(
+            "#extension=vector",
+            "#migration-tool=rails#migration=1",
+            "#query=SELECT 1",
+            "?target_session_attrs=primary",
+        ),
         *("#on-auth-refused=fail", "?sslmode=require", "#channel-binding", "?require_auth=md5"),
     ],
 )

@@ -234,7 +234,7 @@ def _dotnet(raw: bytes) -> None:
 
 # `readers` replaces the word DATABASE with a URL that contains a password.
 ANNOTATIONS = (
-    b"# a comment\ndb:5432 # another\r\nenv(URL)#migration=42#timeout=1m#on-timeout=start\n",
+    b"# a comment\ndb:5432 # another\r\nenv(URL)#column=a.b#timeout=1m#on-timeout=start\n",
     b"any(DATABASE/shop#role=primary, redis://env(HOST):env(PORT)#password-env=PASSWORD)",
     b"env(SECRET_URL)#table=a\nhttp://a/$(HOST)$$#header=A: env(PASSWORD)\nkube://job/b#optional",
     b"exec:///bin/true#arg=a",

@@ -163,7 +163,7 @@ def migrations(tree: bytes) -> str:
             option = f"migration-dir={name}" if tool.files else f"migration={tool.example_id}"
             if tool.history is None:
                 option += "#on-unknown-revision=wait"
-            target = grammar.parse(f"postgresql://app@db/shop#{option}")
+            target = grammar.parse(f"postgresql://app@db/shop#migration-tool={name}#{option}")
             assert isinstance(target, Target)
             session = mock.Mock(peer="db", missing_table_hint="")
             session.list_columns.return_value = [

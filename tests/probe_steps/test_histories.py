@@ -30,6 +30,13 @@ GOLANG = "schema_migrations (version, dirty)"
 RAILS = "schema_migrations (version)"
 DJANGO = "django_migrations (id, app, name)"
 ALEMBIC = "alembic_version (version_num)"
+TOOL_OF = {
+    FLYWAY: "flyway",
+    LIQUIBASE: "liquibase",
+    PRISMA: "prisma",
+    GOLANG: "golang-migrate",
+    DJANGO: "django",
+}
 
 
 class SqliteSession:
@@ -68,6 +75,12 @@ def verdict(options: str, tables: dict[str, str]) -> Verdict:
             return error.verdict
 
 
+def verdict_on(migration: str, table: str, rows: str) -> Verdict:
+    """Return the verdict on a migration of the tool that owns a table, or else of Rails."""
+    tool = TOOL_OF.get(table, "rails")
+    return verdict(f"#migration-tool={tool}#migration={migration}", {table: rows})
+
+
 @pytest.mark.parametrize(
     ("table", "rows", "migration"),
     [
@@ -83,7 +96,7 @@ def verdict(options: str, tables: dict[str, str]) -> Verdict:
 )
 def test_succeeded(table: str, rows: str, migration: str) -> None:
     """A migration has succeeded in any spelling of its id, whatever came later."""
-    assert verdict(f"#migration={migration}", {table: rows}).ready
+    assert verdict_on(migration, table, rows).ready
 
 
 @pytest.mark.parametrize(
@@ -100,13 +113,13 @@ def test_succeeded(table: str, rows: str, migration: str) -> None:
         (GOLANG, "(10, 1)", "10", "10 is running or has failed"),
         (GOLANG, "(-1, 1)", "0", "has applied nothing"),
         (RAILS, "('9'), ('11')", "10", "at 11, needs 10"),
-        ("schema_migrations (version, success)", "(10, 0)", "10", "has no table"),
-        (DJANGO, "(1, 'shop', '1'), (2, 'auth', '2')", "shop.2", "at shop.1, needs shop.2"),
+        ("schema_migrations (version, success)", "(10, 0)", "10", "not with the columns"),
+        (DJANGO, "(1, 'shop', 'a'), (2, 'auth', 'b')", "shop.b", "at shop.a, needs shop.b"),
     ],
 )
 def test_not_succeeded(table: str, rows: str, migration: str, seen: str) -> None:
     """Neither an unfinished row nor another migration's row counts. The gate keeps waiting."""
-    found = verdict(f"#migration={migration}", {table: rows})
+    found = verdict_on(migration, table, rows)
     assert found.cause in ("migration-pending", "migration-failed")
     assert seen in found.seen
     assert not found.final
@@ -128,31 +141,28 @@ def test_a_release_with_only_a_baseline(rows: str, is_ready: bool, tmp_path: Pat
 
 
 def test_several_tables() -> None:
-    """The user must choose. The table of the other tool then does not count."""
+    """The table of another tool does not count."""
     tables = {FLYWAY: "(1, '9', 'SQL', 1)", GOLANG: "(99, 0)", "own (version)": "(10)"}
-    found = verdict("#migration=10", tables)
-    assert found.final
-    assert found.hint == "add #migration-tool=flyway or #migration-tool=golang-migrate"
     assert not verdict("#migration=10#migration-tool=flyway", tables).ready
     assert not verdict("#migration=99#migration-tool=rails", tables).ready
     assert verdict("#migration=10#migration-tool=golang-migrate", tables).ready
-    assert verdict("#migration=10#migration-table=own", tables).ready
+    assert verdict("#migration=10#migration-tool=rails#migration-table=own", tables).ready
 
 
 @pytest.mark.parametrize(
     ("table", "rows", "short_id", "full_id"),
     [
-        (DJANGO, "(1, 'shop', '0006_notes')", "shop.0006", "shop.0006_notes"),
-        (PRISMA, "(1, '2026_notes', 2, NULL, NULL)", "2026", "2026_notes"),
+        (DJANGO, "(1, 'shop', '0006_a_b')", "shop.0006_a", "shop.0006_a_b"),
+        (PRISMA, "(1, '2026_a_b', 2, NULL, NULL)", "2026_a", "2026_a_b"),
         (LIQUIBASE, "(1, '1', 'db/a.xml', 'bo', 'EXECUTED')", "a.xml::1::bo", "db/a.xml::1::bo"),
     ],
 )
 def test_a_shortened_id(table: str, rows: str, short_id: str, full_id: str) -> None:
-    """Two migrations may share a number, so the gate waits. It shows the full id at once."""
-    found = verdict(f"#migration={short_id}", {table: rows})
+    """Two ids may start alike, so the gate waits. It shows the full id at once."""
+    found = verdict_on(short_id, table, rows)
     assert not found.ready
     assert found.urgent_hint.endswith(f"#migration={full_id}")
-    assert verdict(f"#migration={full_id}", {table: rows}).ready
+    assert verdict_on(full_id, table, rows).ready
 
 
 def test_another_tool_with_the_same_names(tmp_path: Path) -> None:
@@ -161,15 +171,6 @@ def test_another_tool_with_the_same_names(tmp_path: Path) -> None:
     found = verdict(f"#migration-dir={tmp_path}", {RAILS: "('10')"})
     assert "schema_migrations, but not with the columns of golang-migrate" in found.seen
     assert "#column=" in found.urgent_hint
-
-
-def test_an_id_that_cannot_work() -> None:
-    """The gate stops, and shows what to write for the tool that it has found."""
-    found = verdict("#migration=a", {ALEMBIC: "('a')"})
-    assert found.final
-    assert "#migration-dir=" in found.hint
-    assert "#column=" in found.hint
-    assert verdict("#migration=10_notes", {GOLANG: "(10, 0)"}).hint == "write one like 10"
 
 
 @pytest.mark.parametrize(

@@ -194,7 +194,7 @@ def test_paths_that_are_not_folders(tmp_path: Path) -> None:
         assert caught.value.exit_status == 2
 
 
-@pytest.mark.parametrize("wait", ["#migration=1", "#migration-dir=/m"])
+@pytest.mark.parametrize("wait", ["#migration-tool=rails#migration=1", "#migration-dir=/m"])
 @pytest.mark.parametrize(
     ("url", "table"),
     [
@@ -228,10 +228,19 @@ def test_the_folder_of_another_machine_is_not_read() -> None:
     [
         (f"{DATABASE}#migration-tool=flyway", "has no effect without a migration to wait for"),
         (f"{DATABASE}#migration-table=history", "has no effect without a migration to wait for"),
-        (f"{DATABASE}#migration=1{TRUSTING}", "add #migration-dir="),
-        (f"{DATABASE}#migration=a#migration-tool=alembic", "#migration-dir=PATH.*#column="),
-        (f"{DATABASE}#migration=0002_notes#migration-tool=django", "like shop.0010_add_notes"),
-        (f"{DATABASE}#migration-dir=/m#migration-tool=liquibase", "as in #migration="),
+        (
+            f"{DATABASE}#migration=42",
+            "add #migration-tool=flyway or liquibase or golang-migrate or",
+        ),
+        (f"{DATABASE}#migration=1{TRUSTING}", "does not work with Alembic"),
+        (f"{DATABASE}#migration=a#migration-tool=alembic", "does not work with Alembic"),
+        (
+            f"{DATABASE}#migration=0002_notes#migration-tool=django",
+            "#migration=shop.0010_add_notes",
+        ),
+        (f"{DATABASE}#migration=shop.0002#migration-tool=django", "not an id of Django"),
+        (f"{DATABASE}#migration=20260131120000#migration-tool=prisma", "not an id of Prisma"),
+        (f"{DATABASE}#migration-dir=/m#migration-tool=liquibase", "does not work with Liquibase"),
         (f"{DATABASE}#migration=1#migration-table=a'b", "not the name of a table"),
         (f"{DATABASE}?migration=1", "write .*#migration="),
         (f"{DATABASE}?sslmode=disable&column=a.b", "write .*#column="),
@@ -239,7 +248,7 @@ def test_the_folder_of_another_machine_is_not_read() -> None:
         (f"{DATABASE}#column=note", "TABLE.COLUMN"),
         (f"{DATABASE}#column=a.b,a.c", "for each"),
         (f"{DATABASE}#privilege=insert", "add #table="),
-        (f"not({DATABASE}#migration=1)", r"does not work in not\(\)"),
+        (f"not({DATABASE}#migration-dir=/m)", r"does not work in not\(\)"),
         (f"not({DATABASE}#table=a#column=b.c)", "names 2 objects"),
         ("mysql://db/shop#migration=1", "#migration= needs a user"),
         ("mysql://app@db#migration=1", "needs a database"),

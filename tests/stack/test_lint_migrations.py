@@ -9,7 +9,7 @@ from service_precheck.stack.lint.rules import findings
 from tests.stack.builders import Json, graph_of, service, shell, with_pod, workload
 
 URL = "postgresql://app@db:5432/shop"
-WAIT = f"{URL}#migration=42"
+WAIT = f"{URL}#migration-tool=rails#migration=42"
 POST_SYNC = {"argocd.argoproj.io/hook": "PostSync"}
 PRE_SYNC = {"argocd.argoproj.io/hook": "PreSync"}
 WAVE = "argocd.argoproj.io/sync-wave"
@@ -26,7 +26,9 @@ def errors(*manifests: Json) -> list[Finding]:
     return [finding for finding in found if finding.level is Level.ERROR]
 
 
-@pytest.mark.parametrize("option", ["migration=42", "migration-dir=/sql", "column=orders.note"])
+@pytest.mark.parametrize(
+    "option", ["migration-tool=rails#migration=42", "migration-dir=/sql", "column=orders.note"]
+)
 @pytest.mark.parametrize(
     ("annotations", "remedy"),
     [
@@ -88,7 +90,7 @@ def test_a_url_in_a_secret(field: str, name: str, count: int, *, is_visible: boo
         source = {"secretKeyRef": {"name": secret, "key": "DB_URL"}}
         return {field: [{"name": "DB_URL", "valueFrom": source}]}
 
-    web, late = workload("web", "env(DB_URL)#migration=42"), job(POST_SYNC)
+    web, late = workload("web", "env(DB_URL)#migration-tool=rails#migration=42"), job(POST_SYNC)
     web["spec"]["template"]["spec"]["initContainers"][0] |= variables("shop")
     late["spec"]["template"]["spec"]["containers"][0] |= variables(name)
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "shop"}}

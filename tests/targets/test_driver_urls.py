@@ -90,7 +90,7 @@ def test_sqlite(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("URL", url)
     assert check("env(URL)").ready
     assert "SQLite" in next(leaves(from_variable(url))).notes[0]
-    for option in ("#table=orders", "#migration=1"):
+    for option in ("#table=orders", "#migration-tool=rails#migration=1"):
         with pytest.raises(UsageError):
             check(f"env(URL){option}")
 

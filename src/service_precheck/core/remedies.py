@@ -285,7 +285,7 @@ ADVICE = {
         "also have failed, because many tools do not record a failure.",
         "Read the log of the migration job. The gate runs no migrations, so a separate process "
         "must run them, and that process must not wait for this application. If the application "
-        "migrates when it starts, remove `#migration=` and `#migration-dir=`.",
+        "migrates when it starts, remove the options for migrations.",
         pod="With `helm --wait`, a `post-install` or `post-upgrade` hook starts only after the pod "
         "is ready, so the hook and the gate wait for each other. Run the migrations in an ordinary "
         "Job.",

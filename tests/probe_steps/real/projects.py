@@ -58,6 +58,8 @@ def _java(tool: str) -> list[str]:
 class MigratingProject(ABC):
     """A project in the folder `root`. Its migrations are in `root/migrations`."""
 
+    # The value of #migration-tool=.
+    name: str
     migrate_words: tuple[str, ...]
     # The arguments that go back from 10 to 9. Flyway's free edition and Prisma have none.
     revert_words: tuple[str, ...] = ()
@@ -85,6 +87,10 @@ class MigratingProject(ABC):
         """Return the value of #migration= for a migration."""
         return str(number)
 
+    def target(self, migration: str) -> str:
+        """Return a target that waits for the migration with this id."""
+        return f"{self.database.target}#migration-tool={self.name}#migration={migration}"
+
     def write(self, name: str, text: str) -> None:
         """Write a file in the folder of migrations."""
         file = self.folder / name
@@ -102,7 +108,7 @@ class MigratingProject(ABC):
         """Return a version that needs this migration, with its own copy of the current files."""
         targets = []
         if self.supports_id:
-            targets.append(f"{self.database.target}#migration={self.id(number)}")
+            targets.append(self.target(self.id(number)))
         if self.supports_folder:
             copy = shutil.copytree(self.folder, tempfile.mkdtemp(dir=self.root), dirs_exist_ok=True)
             targets.append(f"{self.database.target}#migration-dir={copy}{self.folder_options}")
@@ -145,6 +151,7 @@ class MigratingProject(ABC):
 class FlywayProject(MigratingProject):
     """A project with Flyway."""
 
+    name = "flyway"
     migrate_words = ("migrate",)
 
     def tool(self, *words: str) -> Gate:
@@ -162,6 +169,7 @@ class FlywayProject(MigratingProject):
 class LiquibaseProject(MigratingProject):
     """A project with Liquibase."""
 
+    name = "liquibase"
     migrate_words = ("update",)
     revert_words = ("rollback-count", "--count=1")
     supports_folder = False
@@ -183,6 +191,7 @@ class LiquibaseProject(MigratingProject):
 class PrismaProject(MigratingProject):
     """A project with Prisma's WebAssembly engine, which cannot migrate MySQL."""
 
+    name = "prisma"
     migrate_words = ("deploy",)
 
     def __init__(self, root: Path, database: ShopDatabase) -> None:
@@ -219,6 +228,7 @@ class PrismaProject(MigratingProject):
 class GolangMigrateProject(MigratingProject):
     """A project with golang-migrate."""
 
+    name = "golang-migrate"
     migrate_words = ("up",)
     revert_words = ("down", "1")
 
@@ -239,6 +249,7 @@ class GolangMigrateProject(MigratingProject):
 class RailsProject(MigratingProject):
     """A project with Rails' Active Record. Its files have numbers with leading zeros."""
 
+    name = "rails"
     migrate_words = ("db:migrate",)
     revert_words = ("db:rollback",)
 
@@ -262,6 +273,7 @@ class RailsProject(MigratingProject):
 class DjangoProject(MigratingProject):
     """A project with Django, and its application `shop`."""
 
+    name = "django"
     migrate_words = ("migrate",)
     revert_words = ("migrate", "shop", "0009")
     supports_folder = False
@@ -303,6 +315,7 @@ class DjangoProject(MigratingProject):
 class AlembicProject(MigratingProject):
     """A project with Alembic."""
 
+    name = "alembic"
     migrate_words = ("upgrade", "heads")
     revert_words = ("downgrade", "-1")
     supports_id = False

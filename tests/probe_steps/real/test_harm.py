@@ -15,6 +15,8 @@ from tests.helpers.attempts import Ask
 from tests.probe_steps.real.databases import BRAKE_TABLE, ShopDatabase
 from tests.probe_steps.real.projects import GolangMigrateProject
 
+TOOL = "#migration-tool=golang-migrate"
+
 pytestmark = [
     pytest.mark.timeout(200),
     pytest.mark.parametrize("database", ["postgresql", "mariadb", "mysql"], indirect=True),
@@ -47,14 +49,14 @@ def test_at_most_three_more_queries(
     plain = count("", database.name)
     counts = [
         count(f"#migration-dir={project.folder}", "and 8 more"),
-        count("#migration=10#migration=11#migration=12#migration=13", "needs 10"),
+        count(f"{TOOL}#migration=10#migration=11#migration=12#migration=13", "needs 10"),
     ]
     database.sql("DROP TABLE schema_migrations")
-    counts.append(count("#migration=9", "has no table"))
+    counts.append(count(f"{TOOL}#migration=9", "has no table"))
     columns = "orderexecuted int, id text, filename text, author text, exectype text"
     database.sql(f"CREATE TABLE DATABASECHANGELOG ({columns})")
     database.sql("CREATE TABLE DATABASECHANGELOGLOCK AS SELECT TRUE AS locked")
-    counts.append(count("#migration=9", "is running"))
+    counts.append(count("#migration-tool=liquibase#migration=9", "is running"))
     assert plain < min(counts)
     assert max(counts) <= plain + 3
 
@@ -62,7 +64,7 @@ def test_at_most_three_more_queries(
 def test_a_locked_history(database: ShopDatabase, project: GolangMigrateProject, ask: Ask) -> None:
     """If a migration locks the history, the server ends our wait, and no request stays queued."""
     with database.locked("schema_migrations"):
-        verdict = ask(f"{database.target}#migration=9", timeout=2)
+        verdict = ask(f"{database.target}{TOOL}#migration=9", timeout=2)
         assert verdict.cause in ("not-ready", "no-reply"), verdict
         assert not verdict.final
         # An overloaded server may be late. The test's own timeout ends this loop.
@@ -107,7 +109,7 @@ def test_a_frozen_gate_holds_no_lock(database: ShopDatabase, ask: Ask) -> None:
     The test holds back each reply until it has had the lock. The server sees a frozen client.
     """
     with ThreadPoolExecutor() as pool, socket.create_server(("127.0.0.1", 0)) as listener:
-        verdict = pool.submit(ask, f"{through(database, listener)}#migration=9", 100)
+        verdict = pool.submit(ask, f"{through(database, listener)}{TOOL}#migration=9", 100)
         for _ in replies(database, listener):
             with database.locked("schema_migrations"):
                 assert not verdict.done()
@@ -122,7 +124,7 @@ def test_a_gate_that_freezes_in_a_long_history(database: ShopDatabase, ask: Ask)
         database.sql("INSERT INTO django_migrations SELECT * FROM django_migrations")
     before = len(database.logged_queries())
     with ThreadPoolExecutor() as pool, socket.create_server(("127.0.0.1", 0)) as listener:
-        pool.submit(ask, f"{through(database, listener)}#migration=shop.x", 8)
+        pool.submit(ask, f"{through(database, listener)}#migration-tool=django#migration=shop.x", 8)
         for _ in replies(database, listener):
             if any("SELECT id, app" in query for query in database.logged_queries()[before:]):
                 with database.locked("django_migrations"):

@@ -15,6 +15,7 @@ from tests.probe_steps.real.projects import (
     FlywayProject,
     GolangMigrateProject,
     LiquibaseProject,
+    MigratingProject,
     PrismaProject,
     RailsProject,
     create,
@@ -24,10 +25,9 @@ from tests.probe_steps.real.releases import Release, Waiting
 pytestmark = pytest.mark.timeout(400)
 
 
-def needing(database: ShopDatabase, number: int, migration: str) -> Release:
+def needing(project: MigratingProject, number: int, migration: str) -> Release:
     """Return a version that reads the table `orders_NUMBER`, and waits for this migration."""
-    target = f"{database.target}#migration={migration}"
-    return Release(database, f"SELECT id FROM orders_{number}", [target])
+    return Release(project.database, f"SELECT id FROM orders_{number}", [project.target(migration)])
 
 
 @pytest.mark.smoke
@@ -71,7 +71,7 @@ def test_flyway_files_and_late_migrations(database: ShopDatabase, tmp_path: Path
     project.migrate()
     old.assert_starts()
     for spelling in ("1", "1.1", "2"):
-        needing(database, 10, spelling).assert_starts()
+        needing(project, 10, spelling).assert_starts()
 
     (project.folder / "V3.sql").unlink()
     late = project.add(9)
@@ -89,7 +89,7 @@ def test_flyway_with_its_own_schema_and_table(database: ShopDatabase, tmp_path: 
     """
     project = FlywayProject(tmp_path, database)
     project.add(9)
-    target = f"{database.target}#migration=9#migration-table=sales.History"
+    target = f"{project.target('9')}#migration-table=sales.History"
     release = Release(database, "SELECT id FROM sales.orders_9", [target])
     settings = ("schemas=sales", "table=History")
     project.fail(*settings, "executeInTransaction=false")
@@ -114,9 +114,9 @@ def test_liquibase_results_and_equal_ids(database: ShopDatabase, tmp_path: Path)
     )
     project.write("a.sql", "\n".join(lines))
     project.migrate()
-    needing(database, 1, "marked").assert_starts()
-    needing(database, 1, "migrations/a.sql::same::ann").assert_starts()
-    needing(database, 2, "migrations/a.sql::same::bob").assert_waits()
+    needing(project, 1, "marked").assert_starts()
+    needing(project, 1, "migrations/a.sql::same::ann").assert_starts()
+    needing(project, 2, "migrations/a.sql::same::bob").assert_waits()
 
 
 def test_prisma_migration_completed_by_hand(database: ShopDatabase, tmp_path: Path) -> None:
@@ -169,7 +169,7 @@ def test_django_squashed_migrations(database: ShopDatabase, tmp_path: Path) -> N
     project.migrate()
     old.assert_starts()
     new.assert_starts()
-    needing(database, 10, "shop.0001_all").assert_starts()
+    needing(project, 10, "shop.0001_all").assert_starts()
 
 
 def test_alembic_file_that_the_gate_cannot_read(database: ShopDatabase, tmp_path: Path) -> None:

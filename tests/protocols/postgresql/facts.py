@@ -27,7 +27,12 @@ FACTS = Facts(
     },
     needs_login=(
         *("#role=primary", "#max-lag=3s", "#table=a", "#query=SELECT 1"),
-        *("#migration=1", "#column=a.b", "#privilege=create", "#extension=vector"),
+        *(
+            "#migration=1#migration-tool=rails",
+            "#column=a.b",
+            "#privilege=create",
+            "#extension=vector",
+        ),
     ),
     user_alone=True,
     uses_path=True,

@@ -29,11 +29,7 @@ class _Remembered:
 def check_migrations(target: Target, session: SqlSession, attempt: Attempt) -> str:
     """Check that the target's migrations have succeeded, and describe this. Raises NotReady."""
     needs = _needs(target, attempt)
-    tool, rows = read_table(session, needs)
-    for migration in needs.ids:
-        if error := tool.id_error(migration):
-            seen = f"{session.peer} has the table of {tool.name}, but {error.problem}"
-            raise NotReady(Verdict(Cause.FAILED, seen, error.correction, final=True))
+    tool, rows = needs.tool, read_table(session, needs)
     subject = f"{tool.name} on {session.peer}"
     if tool.history is None:
         return _check_revisions(subject, [name for (name,) in rows if name], needs)

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import PurePath
 
 from service_precheck.core.errors import NotReady, invalid
+from service_precheck.core.project import documentation
 from service_precheck.system.files import read_bytes
 
 from .alembic import Revision, read_revisions
@@ -40,7 +41,8 @@ def read_folder(folder: str, tool: MigrationTool | None) -> MigrationFiles:
     found = [files for files in readings if files.ids or files.revisions]
     if not found:
         names = ", ".join(candidate.name for candidate in candidates)
-        advice = "name the folder that directly contains them, or write #migration=ID"
+        guide = documentation("guides/migrations")
+        advice = f"name the folder that directly contains them; for other tools, see {guide}"
         raise invalid(f"the folder {folder} contains no migrations of {names}", advice)
     if len(found) > 1:
         names = " and ".join(files.tool.name for files in found)

@@ -9,14 +9,13 @@ from .tools import MigrationTool
 class NeededMigrations(NamedTuple):
     """The migrations that must have succeeded.
 
-    tool: None if only the database can show it.
     schema, table: where the history is, or "" for the default.
     ids, revisions: the migrations. Only Alembic has revisions, and it has no ids.
     baselines: those of the `ids` that an older database skips.
     trusts_unknown: True if a revision without a file counts as later.
     """
 
-    tool: MigrationTool | None
+    tool: MigrationTool
     schema: str
     table: str
     ids: tuple[str, ...]

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from .alembic import Revision
     from .needed import NeededMigrations
 
+TABLE_PATTERN = re.compile(r"([\w$-]+\.)?[\w$-]+")
 _CHOOSE = InvalidInput(
     "Alembic keeps no history, so a revision that the files do not know may be later, or from "
     "squashed history or another branch",
@@ -51,7 +52,9 @@ def read_needs(target: Target) -> NeededMigrations:
         ids += files.ids
         revisions += files.revisions
         baselines += files.baselines
-    if tool and (error := next(_errors_for(tool, target), None)):
+    # `_check_text` requires a tool or a folder.
+    assert tool
+    if error := next(_errors_for(tool, target), None):
         raise UsageError(error)
     schema, _, table = target[MIGRATION_TABLE].rpartition(".")
     return NeededMigrations(
@@ -65,33 +68,66 @@ def read_needs(target: Target) -> NeededMigrations:
     )
 
 
-def _errors_for(tool: MigrationTool, target: Target) -> Iterator[InvalidInput]:
-    yield from filter(None, map(tool.id_error, target[MIGRATION]))
-    has_folder = bool(target[MIGRATION_DIR])
-    has_chosen = bool(target[ON_UNKNOWN_REVISION])
-    if has_folder and not tool.files:
-        advice = f"name the newest migration, as in #migration={tool.example_id}"
-        yield InvalidInput(f"#migration-dir= does not work with {tool.name}", advice)
-    if tool.history is None and has_folder and not has_chosen:
-        yield _CHOOSE
-    if tool.history is not None and has_chosen:
-        yield InvalidInput(f"#on-unknown-revision= has no effect with {tool.name}", "remove it")
-
-
 def _check_text(target: Target) -> Iterator[InvalidInput]:
-    names = [option.name for option in (MIGRATION_TOOL, MIGRATION_TABLE) if target[option]]
-    if target[ON_UNKNOWN_REVISION] and not target[MIGRATION_DIR]:
-        yield InvalidInput("#on-unknown-revision= needs Alembic's files", "add #migration-dir=PATH")
-    elif names and not waits_for_migrations(target):
-        advice = "add #migration=ID or #migration-dir=PATH"
-        yield InvalidInput(f"#{names[0]}= has no effect without a migration to wait for", advice)
-    elif tool := BY_NAME.get(target[MIGRATION_TOOL]):
+    """Yield the errors in the options. The tool must be known here, to check its ids.
+
+    An empty database shows the tool only when the first migration runs, which is too late.
+    """
+    if tool := BY_NAME.get(target[MIGRATION_TOOL]):
         yield from _errors_for(tool, target)
+    elif target[MIGRATION_DIR]:
+        # `read_needs` takes the tool from the files.
+        return
+    elif target[ON_UNKNOWN_REVISION]:
+        yield from _errors_for_alembic(target)
+    elif ids := target[MIGRATION]:
+        names = [name for name, tool in BY_NAME.items() if all(map(tool.accepts, ids))]
+        advice = (
+            f"add #migration-tool={' or '.join(names)}; "
+            "for any other tool, replace the options for migrations with #column=TABLE.COLUMN"
+        )
+        yield InvalidInput("#migration= needs the name of the migration tool", advice)
+    elif target[MIGRATION_TABLE]:
+        problem = "#migration-table= has no effect without a migration to wait for"
+        yield InvalidInput(problem, "remove #migration-table=")
+
+
+def _errors_for(tool: MigrationTool, target: Target) -> Iterator[InvalidInput]:
+    if tool.history is None:
+        yield from _errors_for_alembic(target)
+        return
+    example = f"#migration={tool.example_id}"
+    for migration in target[MIGRATION]:
+        if not tool.accepts(migration):
+            problem = f"{migration!r} is not an id of {tool.name}"
+            yield InvalidInput(problem, f"write one like {example}")
+    if not waits_for_migrations(target):
+        problem = "#migration-tool= has no effect without a migration to wait for"
+        yield InvalidInput(problem, f"add one like {example}")
+    if target[MIGRATION_DIR] and not tool.files:
+        problem = f"#migration-dir= does not work with {tool.name}"
+        yield InvalidInput(problem, f"replace #migration-dir= with an id like {example}")
+    if target[ON_UNKNOWN_REVISION]:
+        problem = f"#on-unknown-revision= has no effect with {tool.name}"
+        yield InvalidInput(problem, "remove #on-unknown-revision=")
+
+
+def _errors_for_alembic(target: Target) -> Iterator[InvalidInput]:
+    lacking = "" if target[MIGRATION_DIR] else "#migration-dir=PATH"
+    if not target[ON_UNKNOWN_REVISION]:
+        lacking += "#on-unknown-revision=ready"
+    if target[MIGRATION]:
+        advice = f"replace #migration= with {lacking}" if lacking else "remove #migration="
+        yield InvalidInput("#migration= does not work with Alembic, which keeps no history", advice)
+    elif not target[MIGRATION_DIR]:
+        yield InvalidInput("the gate needs the folder with Alembic's revisions", f"add {lacking}")
+    elif lacking:
+        yield _CHOOSE
 
 
 def _read_table(text: str) -> str:
     name = re.sub('["`]', "", text)
-    if not re.fullmatch(r"([\w$-]+\.)?[\w$-]+", name):
+    if not TABLE_PATTERN.fullmatch(name):
         raise invalid(f"{text!r} is not the name of a table", "write NAME or SCHEMA.NAME")
     return name
 
@@ -99,7 +135,7 @@ def _read_table(text: str) -> str:
 MIGRATION_TOOL = Option(
     "migration-tool",
     choice(*BY_NAME),
-    "the migration tool; needed if the gate finds the tables or files of several tools",
+    "the migration tool; you may omit it if the files in #migration-dir= show it",
     "",
 )
 MIGRATION_TABLE = Option(

@@ -11,12 +11,12 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.sql import MAX_ALL_ROWS, Row, is_true
 
 from .needed import NeededMigrations
-from .tools import TOOLS, MigrationTool
+from .needs import TABLE_PATTERN
 
 WHO_MIGRATES = (
     "a Job or another process must run the migrations, without waiting for this application"
 )
-_USE_A_COLUMN = "use #column=TABLE.COLUMN, which checks one column instead of each migration"
+_USE_A_COLUMN = "replace the options for migrations with #column=TABLE.COLUMN"
 
 
 class SqlSession(Protocol):
@@ -59,10 +59,11 @@ class _Table:
         return printable(f"{self.schema}.{self.name}", 130)
 
 
-def read_table(session: SqlSession, needs: NeededMigrations) -> tuple[MigrationTool, list[Row]]:
-    """Return the tool, and the tool's `values` from each row of its table. Raises NotReady."""
+def read_table(session: SqlSession, needs: NeededMigrations) -> list[Row]:
+    """Return the tool's `values` from each row of its table. Raises NotReady."""
+    tool = needs.tool
     tables = _list_tables(session, needs)
-    tool, table = _choose(session, needs, tables)
+    table = _choose(session, needs, tables)
     source = session.quoted(table.schema, table.name)
     query = f"SELECT {', '.join(tool.values)} FROM {source}"  # noqa: S608 it is quoted
     lock = _lock_of(table, tables)
@@ -78,19 +79,18 @@ def read_table(session: SqlSession, needs: NeededMigrations) -> tuple[MigrationT
         seen = f"{session.peer} has {MAX_ALL_ROWS} rows or more in {table}, which is too many"
         raise blocked(Cause.UNSUPPORTED, seen, _USE_A_COLUMN)
     _check_width(session, rows, len(tool.values))
-    return tool, rows
+    return rows
 
 
-def _table_name(tool: MigrationTool, needs: NeededMigrations) -> str:
-    if needs.table:
-        return needs.table.lower()
-    return tool.table
+def _table_name(needs: NeededMigrations) -> str:
+    return needs.table.lower() or needs.tool.table
 
 
 def _list_tables(session: SqlSession, needs: NeededMigrations) -> list[_Table]:
-    names = {_table_name(tool, needs) for tool in TOOLS}
-    names |= {f"{_table_name(tool, needs)}lock" for tool in TOOLS if tool.lock_row}
-    rows = session.list_columns(needs.schema, sorted(names))
+    names = [_table_name(needs)]
+    if needs.tool.lock_row:
+        names.append(f"{names[0]}lock")
+    rows = session.list_columns(needs.schema, names)
     _check_width(session, rows, 6)
     tables: dict[tuple[str, str], _Table] = {}
     for row in rows:
@@ -105,65 +105,38 @@ def _check_width(session: SqlSession, rows: list[Row], width: int) -> None:
         raise blocked(Cause.PROTOCOL, f"{session.peer} sent a row with the wrong number of columns")
 
 
-def _choose(
-    session: SqlSession, needs: NeededMigrations, tables: list[_Table]
-) -> tuple[MigrationTool, _Table]:
-    """Return the only table that the target can mean, with its tool."""
-    current = []
-    later = []
-    others = []
-    for tool in [needs.tool] if needs.tool else TOOLS:
-        # A later schema, often `public`, may contain the table of another application's tool.
-        accepts_ids = not any(map(tool.id_error, needs.ids))
-        for table in tables:
-            if table.name.lower() != _table_name(tool, needs) or not tool.fits(table.columns):
-                continue
-            if table.is_in_current_schema:
-                current.append((tool, table))
-            elif table.is_visible and tool.follows_search_path and accepts_ids:
-                later.append((tool, table))
-            else:
-                others.append(table)
-    matches = current or later
-    if not matches and not others:
-        _report_other_tool(session, needs, tables)
-    if not matches:
-        raise _no_table(session, needs, others)
-    if len(matches) > 1:
-        found = " and ".join(f"{table} of {tool.name}" for tool, table in matches)
-        choices = " or ".join(f"#migration-tool={tool.name.lower()}" for tool, _ in matches)
-        seen = f"{session.peer} has several migration tables: {found}"
-        raise NotReady(Verdict(Cause.FAILED, seen, f"add {choices}", final=True))
-    return matches[0]
-
-
-def _report_other_tool(session: SqlSession, needs: NeededMigrations, tables: list[_Table]) -> None:
-    """Raise NotReady if one of these tables, which do not fit the tool, has the expected name."""
+def _choose(session: SqlSession, needs: NeededMigrations, tables: list[_Table]) -> _Table:
+    """Return the table that the tool would use."""
     tool = needs.tool
-    if tool is None:
-        return
-    for table in tables:
-        if table.is_in_current_schema and table.name.lower() == _table_name(tool, needs):
+    named = [table for table in tables if table.name.lower() == _table_name(needs)]
+    fitting = [table for table in named if tool.fits(table.columns)]
+    matches = [table for table in fitting if table.is_in_current_schema]
+    if not matches and tool.follows_search_path:
+        matches = [table for table in fitting if table.is_visible]
+    if len(matches) == 1:
+        return matches[0]
+    if matches:
+        seen = f"{session.peer} has several tables of {tool.name}: {', '.join(map(str, matches))}"
+        raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, _USE_A_COLUMN, urgent=True))
+    for table in named:
+        if table.is_in_current_schema and not fitting:
             seen = f"{session.peer} has the table {table}, but not with the columns of {tool.name}"
             hint = f"if the application migrates with another tool, {_USE_A_COLUMN}"
             raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+    raise _no_table(session, needs, fitting)
 
 
 def _no_table(session: SqlSession, needs: NeededMigrations, others: list[_Table]) -> NotReady:
     """Return the error for a database that nothing has migrated yet, as far as the gate sees."""
-    if needs.tool:
-        wanted = f"table {_table_name(needs.tool, needs)} of {needs.tool.name}"
-    elif needs.table:
-        wanted = f"table {needs.table} of a known migration tool"
-    else:
-        wanted = "table of a known migration tool"
-    seen = f"{session.peer} has no {wanted} yet"
+    seen = f"{session.peer} has no table {_table_name(needs)} of {needs.tool.name} yet"
     if not others:
         hint = "; ".join(filter(None, (WHO_MIGRATES, session.missing_table_hint)))
         return blocked(Cause.MIGRATION_PENDING, seen, hint)
     # Another application may own that table, so only the user can choose it.
     seen += f"; {others[0]} is in another schema"
-    hint = f"if that table belongs to this application, write #migration-table={others[0]}"
+    can_be_named = TABLE_PATTERN.fullmatch(str(others[0]))
+    change = f"write #migration-table={others[0]}" if can_be_named else _USE_A_COLUMN
+    hint = f"if that table belongs to this application, {change}"
     return NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
 
 

@@ -3,8 +3,6 @@
 import re
 from typing import NamedTuple
 
-from service_precheck.core.errors import InvalidInput
-
 from . import histories
 from .histories import NUMBER, VERSION, History
 
@@ -46,19 +44,9 @@ class MigrationTool(NamedTuple):
         needed = {value.partition(" ")[0] for value in self.values}
         return needed <= columns and columns.isdisjoint(self.foreign_columns)
 
-    def id_error(self, migration: str) -> InvalidInput | None:
-        """Return the error in `#migration=` with this id, or None."""
-        if self.history is None:
-            return InvalidInput(
-                f"#migration= does not work with {self.name}, which keeps no history",
-                "write #migration-dir=PATH for the folder with its revisions, "
-                "or #column=TABLE.COLUMN",
-            )
-        if not re.fullmatch(self.ids, migration):
-            return InvalidInput(
-                f"{migration!r} is not an id of {self.name}", f"write one like {self.example_id}"
-            )
-        return None
+    def accepts(self, migration: str) -> bool:
+        """Return True if `#migration=` can work with this id."""
+        return self.history is not None and bool(re.fullmatch(self.ids, migration))
 
 
 _FLYWAY_FILE = rf"(?P<id>{VERSION.pattern})(__[^/]*)?\.(?i:sql|java|kt|class|sh|bash|py)"
@@ -99,7 +87,8 @@ TOOLS = (
             "logs IS NOT NULL",
         ),
         history=histories.PrismaHistory,
-        ids="[^/]+",
+        # The timestamp alone is not the name of a migration.
+        ids="(?![0-9]+$)[^/]+",
         example_id="20260131120000_add_notes",
         files=r"(?P<id>[^/]+)/migration\.sql",
         example_file="20260131120000_add_notes/migration.sql",
@@ -135,7 +124,8 @@ TOOLS = (
         follows_search_path=True,
         values=("id", "app", "name"),
         history=histories.DjangoHistory,
-        ids=r"\w+\.[^./]+",
+        # Django's commands accept the number alone, but its table has the whole name.
+        ids=r"\w+\.(?![0-9]+$)[^./]+",
         example_id="shop.0010_add_notes",
     ),
     MigrationTool(

@@ -50,7 +50,7 @@ def works(server: MariaDB, statement: str) -> bool:
         ("#table=shop.t#privilege=insert", "INSERT INTO t VALUES (1)"),
         ("#table=it's#privilege=insert", "INSERT INTO `it's` VALUES (1)"),
         ("#column=schema_migrations.version", "SELECT version FROM schema_migrations"),
-        ("#migration=7", "SELECT * FROM schema_migrations"),
+        ("#migration-tool=rails#migration=7", "SELECT * FROM schema_migrations"),
     ],
 )
 def test_the_remedy_works(
@@ -112,7 +112,9 @@ def test_privileges_of_a_role(server: MariaDB, url: str, ask: Ask) -> None:
         *("CREATE ROLE writer", "GRANT ALL ON shop.* TO writer", "GRANT writer TO app@'127.%'"),
         f"SET DEFAULT ROLE writer {word} app@'127.%'",
     )
-    assert ask(f"{url}#table=t#privilege=insert#privilege=create#migration=7").ready
+    assert ask(
+        f"{url}#table=t#privilege=insert#privilege=create#migration-tool=rails#migration=7"
+    ).ready
 
 
 def test_column(server: MariaDB, url: str, ask: Ask) -> None:
@@ -127,7 +129,7 @@ def test_column(server: MariaDB, url: str, ask: Ask) -> None:
 
 def test_a_hidden_history(url: str, ask: Ask) -> None:
     """Without any privilege, a table seems to be missing. The hint names this possibility."""
-    verdict = ask(f"{url}#migration=7")
+    verdict = ask(f"{url}#migration-tool=rails#migration=7")
     assert verdict.cause == "migration-pending"
     assert "SELECT" in verdict.hint
 
@@ -140,6 +142,6 @@ def test_a_long_history_in_another_database(server: MariaDB, url: str, ask: Ask)
         f"INSERT INTO other.schema_migrations VALUES {rows}",
         "GRANT SELECT ON other.* TO app@'127.%'",
     )
-    target = f"{url}#migration=20260101020000"
+    target = f"{url}#migration-tool=rails#migration=20260101020000"
     assert ask(target).cause == "migration-pending"
     assert ask(f"{target}#migration-table=other.schema_migrations", 60).ready

@@ -87,8 +87,13 @@ def test_a_url_with_a_schema(server: PostgreSQL, ask: Ask) -> None:
         "CREATE SCHEMA own AUTHORIZATION app CREATE VIEW schema_migrations AS SELECT 7 AS version"
     )
     with PgBouncer({"live": server}, USERS, "pool_mode = statement") as pooler:
-        assert ask(target(pooler, options="?schema=own#migration=7#privilege=create")).ready
-        assert ask(target(pooler, options="#migration=7")).cause == "migration-pending"
+        assert ask(
+            target(pooler, options="?schema=own#migration-tool=rails#migration=7#privilege=create")
+        ).ready
+        assert (
+            ask(target(pooler, options="#migration-tool=rails#migration=7")).cause
+            == "migration-pending"
+        )
 
 
 def test_dead_server(pooler: PgBouncer, ask: Ask) -> None:

@@ -62,7 +62,7 @@ def url(server: PostgreSQL) -> str:
         ),
         (
             'CREATE SCHEMA other; CREATE TABLE other."History" AS SELECT 7 AS version',
-            "#migration=7#migration-table=other.History",
+            "#migration-tool=rails#migration=7#migration-table=other.History",
             'TABLE other."History"',
         ),
     ],
@@ -105,15 +105,16 @@ def test_another_applications_migrations(server: PostgreSQL, url: str, ask: Ask)
     assert works(
         url, "CREATE TABLE other.schema_migrations AS SELECT 99 AS version, false AS dirty"
     )
-    verdict = ask(f"{url}#migration=7")
+    wait = "#migration-tool=golang-migrate#migration=7"
+    verdict = ask(f"{url}{wait}")
     assert verdict.cause == "migration-pending"
-    assert ask(f"{url}#migration=7{verdict.hint.split()[-1]}").ready
-    assert ask(f"{url}?schema=other#migration=7#query=TABLE schema_migrations").ready
+    assert ask(f"{url}{wait}{verdict.hint.split()[-1]}").ready
+    assert ask(f"{url}?schema=other{wait}#query=TABLE schema_migrations").ready
 
 
 def test_another_tool_in_a_later_schema(server: PostgreSQL, url: str, ask: Ask) -> None:
     """Its table neither ends the wait, nor competes with the table in the current schema."""
-    target = f"{url}?currentSchema=other,public#migration=7"
+    target = f"{url}?currentSchema=other,public#migration-tool=flyway#migration=7"
     server.sql("CREATE SCHEMA other AUTHORIZATION app")
     server.sql("CREATE TABLE alembic_version (version_num text)")
     assert ask(target).cause == "migration-pending"
@@ -130,5 +131,5 @@ def test_a_long_history(server: PostgreSQL, url: str, ask: Ask) -> None:
     """The gate sees the last of many rows, and a gap between them."""
     server.sql("CREATE TABLE schema_migrations AS SELECT generate_series(2, 24000, 2) AS version")
     server.sql("GRANT SELECT ON schema_migrations TO app")
-    assert ask(f"{url}#migration=24000", 60).ready
-    assert "at 24000, needs 7" in ask(f"{url}#migration=7", 60).seen
+    assert ask(f"{url}#migration-tool=rails#migration=24000", 60).ready
+    assert "at 24000, needs 7" in ask(f"{url}#migration-tool=rails#migration=7", 60).seen

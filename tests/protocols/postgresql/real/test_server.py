@@ -488,12 +488,13 @@ def test_objects_in_the_search_path_do_not_replace_the_catalog(
         f"postgresql://app:{WORD}@{server.address}/shadowed#options=-c "
         "search_path=public,pg_catalog"
     )
+    migration = "#migration-tool=rails#migration=7"
     for options in (
         "#role=primary",
         "#max-lag=1s",
         "#table=mine#query=SELECT true FROM mine UNION SELECT true",
-        "#table=mine#column=mine.id#privilege=insert,create#extension=plpgsql#migration=7",
-        "#migration=7#migration-table=public.schema_migrations#search-path=public,pg_catalog",
+        f"#table=mine#column=mine.id#privilege=insert,create#extension=plpgsql{migration}",
+        f"{migration}#migration-table=public.schema_migrations#search-path=public,pg_catalog",
     ):
         verdict = ask(place + options)
         assert verdict.ready, verdict.seen

@@ -27,7 +27,7 @@ def gate_of(snapshot: Snapshot) -> Json:
 
 def waiting_for_schema(stack: str, cause: str = "migration-pending") -> Snapshot:
     snapshot = Snapshot.of(stack)
-    gate_of(snapshot)["args"] = [f"{DATABASE}#user=app#migration=10"]
+    gate_of(snapshot)["args"] = [f"{DATABASE}#user=app#migration-tool=rails#migration=10"]
     (status,) = snapshot.manifest("Pod", "shop")["status"]["initContainerStatuses"]
     status.update(state={"running": {"startedAt": ago(snapshot, 60)}}, lastState={}, restartCount=0)
     line = f"2026-12-25T03:00:00Z waiting: {DATABASE}: at 9, needs 10 [{cause}]\n"
