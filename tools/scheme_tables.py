@@ -7,7 +7,7 @@
 | `details:NAME` | its port, logins, cost and causes, and the servers in its tests    |
 | `shared:TOPIC` | the options in `SHARED`, or with `common` those of every target    |
 | `schemes`      | each page with its schemes                                         |
-| `migrations`   | each migration tool with its table, an id and a file               |
+| `migrations`   | each migration tool with its table and a file                      |
 | `causes`       | each cause, what it means and what to do                           |
 
 The marks of a scheme also cover its variant with TLS.
@@ -129,11 +129,10 @@ def common_options() -> str:
 
 
 def migration_tools() -> str:
-    lines = ["| tool | table | `#migration=` | a file for `#migration-dir=` |", "|---|---|---|---|"]
+    lines = ["| tool | table | a file for `#migration-dir=` |", "|---|---|---|"]
     for tool in TOOLS:
-        facts = (tool.table, tool.example_id, tool.example_file)
-        cells = [f"`{fact}`" if fact else "not supported" for fact in facts]
-        lines.append(f"| {tool.name} | {' | '.join(cells)} |")
+        file = f"`{tool.example_file}`" if tool.files else "not supported"
+        lines.append(f"| {tool.name} | `{tool.table}` | {file} |")
     return "\n".join(lines)
 
 
