@@ -14,6 +14,9 @@ inputs:
     description: The files and folders with plain YAML to lint, one per line.
   namespace:
     description: For lint, the namespace of objects that do not name one.
+  strict:
+    description: For lint, set to true to also fail if there are warnings.
+    default: "false"
   sarif-file:
     description: For lint, also write the findings to this SARIF file, for GitHub code scanning.
   full:
@@ -60,11 +63,13 @@ runs:
         PYTHON: ${{ steps.python.outputs.python-path }}
         PATHS: ${{ inputs.lint }}
         NAMESPACE: ${{ inputs.namespace }}
+        STRICT: ${{ inputs.strict }}
         SARIF_FILE: ${{ inputs.sarif-file }}
       run: |
         export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
         lint=("$RUNNER_TEMP/service-precheck/bin/python" -I -m service_precheck lint)
         [ -z "$NAMESPACE" ] || lint+=("--namespace=$NAMESPACE")
+        [ -z "$STRICT" ] || lint+=("--strict=$STRICT")
         [ -z "$SARIF_FILE" ] || lint+=("--sarif-file=$SARIF_FILE")
         while read -r path; do
           # A path must not become an option.

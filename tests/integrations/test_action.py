@@ -17,6 +17,7 @@ from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.process import need, need_cached
 from tests.helpers.sockets import Server, hang
+from tests.stack.builders import workload
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -86,6 +87,15 @@ def test_lint(runner: Runner, tmp_path: Path) -> None:
     assert found[pattern["file"]] == "deploy/manifests.yaml"
     assert int(found[pattern["line"]]) > 0
     assert [found[pattern["code"]]] == [result["ruleId"] for result in run["results"]]
+
+
+@pytest.mark.system
+def test_strict(runner: Runner, tmp_path: Path) -> None:
+    """A warning fails the step only with `strict`. A misspelt value does not count as false."""
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a", "gone:80")))
+    assert runner.run({"lint": "."}, tmp_path)[0] == 0
+    assert runner.run({"lint": ".", "strict": "true"}, tmp_path)[0] == 1
+    assert runner.run({"lint": ".", "strict": "ture"}, tmp_path)[0] == 2
 
 
 @pytest.mark.system

@@ -68,6 +68,14 @@ def test_sarif(report: LintReport) -> None:
     assert "2" in note["message"]["text"]
 
 
+@pytest.mark.parametrize(("targets", "status"), [((), 0), (("gone:80",), 1)])
+def test_strict(targets: tuple[str, ...], status: int, tmp_path: Path) -> None:
+    """A warning makes lint fail only with --strict."""
+    (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a", *targets)))
+    assert lint.run([str(tmp_path)], {}) == 0
+    assert lint.run(["--strict", str(tmp_path)], {}) == status
+
+
 def test_the_hook_checks_the_whole_folder(monkeypatch: pytest.MonkeyPatch) -> None:
     """The changed files alone are not a stack."""
     (hook,) = yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_text())

@@ -16,7 +16,7 @@ from service_precheck.stack.lint.output.sarif import sarif
 from service_precheck.stack.lint.output.skipped import skip_notes
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import PATH, choice
+from service_precheck.targets.values import FLAG, PATH, choice
 
 from .printing import print_error
 from .stacks import INPUT_OPTIONS, read_inputs
@@ -26,6 +26,7 @@ FORMATS = {"text": show.text, "json": show.as_json, "sarif": sarif}
 OPTIONS = (
     Option("output", choice(*FORMATS), "the format of the results", "text"),
     Option("sarif-file", PATH, "also write the results to this file, as SARIF"),
+    Option("strict", FLAG, "also fail if there are warnings", False),
     *INPUT_OPTIONS,
 )
 DESCRIPTION = """\
@@ -35,8 +36,8 @@ ports. Each PATH is a file or a folder with plain YAML. - means standard input:
   helm template . | precheck lint -
   precheck lint --cluster -n shop
 
-The exit status is 0 without errors (there may be warnings), 1 with errors, and
-2 for invalid input or a broken manifest. For a diagram, use precheck graph.
+The exit status is 1 with errors (or warnings, with --strict), 2 for invalid
+input or a broken manifest, and otherwise 0. For a diagram, use precheck graph.
 """
 SYNTAX = Syntax("lint", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS)
 # The rules need these objects of a cluster, besides those that `graph` reads.
@@ -63,6 +64,8 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     print(*FORMATS[parsed.options["output"]](report), sep="\n")
     if inputs.broken:
         return UsageError.exit_status
+    if parsed.options["strict"] and report.count(Level.WARNING):
+        return 1
     return 1 if report.count(Level.ERROR) else 0
 
 

@@ -17,7 +17,7 @@ from service_precheck.targets.target import Target
 
 
 class Level(StrEnum):
-    """How serious a finding is. Only an error makes `precheck lint` fail."""
+    """How serious a finding is. A warning makes `precheck lint` fail only with `--strict`."""
 
     ERROR = "error"
     WARNING = "warning"
