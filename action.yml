@@ -14,6 +14,8 @@ inputs:
     description: The files and folders with plain YAML to lint, one per line.
   namespace:
     description: For lint, the namespace of objects that do not name one.
+  chart:
+    description: For lint, the folder of the rendered Helm chart, so that findings point to its files.
   strict:
     description: For lint, set to true to also fail if there are warnings.
     default: "false"
@@ -63,12 +65,14 @@ runs:
         PYTHON: ${{ steps.python.outputs.python-path }}
         PATHS: ${{ inputs.lint }}
         NAMESPACE: ${{ inputs.namespace }}
+        CHART: ${{ inputs.chart }}
         STRICT: ${{ inputs.strict }}
         SARIF_FILE: ${{ inputs.sarif-file }}
       run: |
         export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
         lint=("$RUNNER_TEMP/service-precheck/bin/python" -I -m service_precheck lint)
         [ -z "$NAMESPACE" ] || lint+=("--namespace=$NAMESPACE")
+        [ -z "$CHART" ] || lint+=("--chart=$CHART")
         [ -z "$STRICT" ] || lint+=("--strict=$STRICT")
         [ -z "$SARIF_FILE" ] || lint+=("--sarif-file=$SARIF_FILE")
         while read -r path; do

@@ -13,6 +13,7 @@ import yaml
 
 from service_precheck.core.project import REPOSITORY
 from tests.helpers.action import ACTION, ROOT, Runner
+from tests.helpers.deploy import helm_template
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.process import need, need_cached
@@ -90,6 +91,28 @@ def test_lint(runner: Runner, tmp_path: Path) -> None:
 
 
 @pytest.mark.system
+def test_chart(runner: Runner, tmp_path: Path) -> None:
+    """With real Helm, the matcher and SARIF get the files of a chart and its subchart, no lines."""
+    files = []
+    for folder, name in (("deploy/chart", "shop"), ("deploy/chart/charts/db", "db")):
+        (tmp_path / folder / "templates").mkdir(parents=True)
+        (tmp_path / folder / "Chart.yaml").write_text(f"{{name: {name}, version: 1.0.0}}")
+        files.append(f"{folder}/templates/a.yaml")
+        (tmp_path / files[-1]).write_text(yaml.safe_dump(workload(name, "gone:80")))
+    (tmp_path / "out.yaml").write_text(helm_template(chart=tmp_path / "deploy/chart"))
+    inputs = {"lint": "out.yaml", "chart": "deploy/chart", "sarif-file": "a.sarif"}
+    _, log = runner.run(inputs, tmp_path)
+    matcher = json.loads((ROOT / ".github/lint-matcher.json").read_text())
+    (pattern,) = matcher["problemMatcher"][0]["pattern"]
+    found = re.finditer(pattern["regexp"], log, re.MULTILINE)
+    places = {match[pattern["file"]]: match[pattern["line"]] for match in found}
+    assert places == dict.fromkeys(files)
+    (run,) = json.loads((tmp_path / "a.sarif").read_text())["runs"]
+    locations = [result["locations"][0]["physicalLocation"] for result in run["results"]]
+    assert locations == [{"artifactLocation": {"uri": file}} for file in sorted(files)]
+
+
+@pytest.mark.system
 def test_strict(runner: Runner, tmp_path: Path) -> None:
     """A warning fails the step only with `strict`. A misspelt value does not count as false."""
     (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a", "gone:80")))
@@ -109,7 +132,7 @@ def test_hostile_inputs(runner: Runner, tmp_path: Path) -> None:
         assert status == 0, log
     assert runner.run({"targets": attack, "full": attack}, tmp_path)[0] == 2
     assert runner.run({"targets": "localhost", "timeout": attack}, tmp_path)[0] == 2
-    runner.run({"lint": attack, "namespace": attack}, tmp_path)
+    runner.run({"lint": attack, "namespace": attack, "chart": attack, "strict": attack}, tmp_path)
     assert {path.name for path in tmp_path.iterdir()} == {*folders, f"{attack}.sarif"}
 
 

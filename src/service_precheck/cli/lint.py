@@ -9,6 +9,7 @@ from pathlib import Path
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.core.project import VERSION
 from service_precheck.core.text import escaped
+from service_precheck.stack.inputs.helm import Chart
 from service_precheck.stack.lint.findings import Level
 from service_precheck.stack.lint.output import show
 from service_precheck.stack.lint.output.report import MAX_LINE_LENGTH, LintReport
@@ -27,6 +28,9 @@ OPTIONS = (
     Option("output", choice(*FORMATS), "the format of the results", "text"),
     Option("sarif-file", PATH, "also write the results to this file, as SARIF"),
     Option("strict", FLAG, "also fail if there are warnings", False),
+    Option(
+        "chart", PATH, "the folder of the rendered Helm chart, so that findings point to its files"
+    ),
     *INPUT_OPTIONS,
 )
 DESCRIPTION = """\
@@ -55,7 +59,8 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     if sarif_file:
         # If this run fails, CI must not upload a report that the repository has supplied.
         _write(sarif_file, "")
-    inputs = read_inputs(SYNTAX.program, parsed, MORE_KINDS)
+    chart = Chart.read(parsed.options["chart"]) if parsed.options["chart"] else None
+    inputs = read_inputs(SYNTAX.program, parsed, MORE_KINDS, chart)
     report = LintReport.of(inputs, VERSION)
     if sarif_file:
         _write(sarif_file, "".join(sarif(report)))

@@ -12,6 +12,7 @@ from service_precheck.core.errors import Masked, invalid
 from service_precheck.core.project import documentation
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.cluster import read_cluster
+from service_precheck.stack.inputs.helm import Chart
 from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.inputs.manifests import Inputs, read_stacks
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
@@ -50,7 +51,9 @@ _NOTES = {
 }
 
 
-def read_inputs(program: str, parsed: Arguments, more_kinds: Sequence[str] = ()) -> Inputs:
+def read_inputs(
+    program: str, parsed: Arguments, more_kinds: Sequence[str] = (), chart: Chart | None = None
+) -> Inputs:
     """Read the operands or a cluster, and report what is broken or unseen on standard error.
 
     A cluster is also asked for `more_kinds`. Raises UsageError, also if there are no objects.
@@ -61,7 +64,7 @@ def read_inputs(program: str, parsed: Arguments, more_kinds: Sequence[str] = ())
     if any(parsed.options[option.name] for option in _CLUSTER_OPTIONS):
         inputs = _from_cluster(program, parsed, more_kinds)
     else:
-        inputs = _from_files(program, parsed)
+        inputs = _from_files(program, parsed, chart)
     # The gates run elsewhere. So the check of a `kube:` target must not see the pod of a CI job.
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
     return inputs
@@ -86,12 +89,12 @@ def _from_cluster(program: str, parsed: Arguments, more_kinds: Sequence[str]) ->
     return Inputs([stack])
 
 
-def _from_files(program: str, parsed: Arguments) -> Inputs:
+def _from_files(program: str, parsed: Arguments, chart: Chart | None) -> Inputs:
     paths = [path for path, _ in parsed.operands]
     if not paths:
         advice = f"write {program} PATH..., {program} - for standard input, or add --cluster"
         raise invalid("there is no file to read", advice)
-    inputs = read_stacks(paths, parsed.options["namespace"] or "default", program)
+    inputs = read_stacks(paths, parsed.options["namespace"] or "default", program, chart)
     for line in _notes(program, inputs):
         print_error(f"{escaped(line)}\n")
     if inputs.stacks:

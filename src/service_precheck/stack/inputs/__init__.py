@@ -5,6 +5,7 @@
 | `manifests` | `read_stacks(paths)`: the stacks in files, folders and standard input |
 | `environments` | which files form one stack |
 | `files`, `documents` | which files a folder has, and which documents a file contains |
+| `helm` | which template a rendered document comes from |
 | `skipped_inputs`, `schema_errors` | what could not be read, and which fields have the wrong type |
 | `cluster` | `read_cluster(kubectl)`: the stack in a cluster |
 | `listings`, `kubectl` | how to list objects in pages, and how to run kubectl |

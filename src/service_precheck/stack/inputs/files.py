@@ -16,6 +16,7 @@ from service_precheck.stack.model.api.documents import Document
 from service_precheck.targets.masking import mask
 
 from .documents import InvalidYaml, load
+from .helm import Chart, templates_by_line
 from .skipped_inputs import BrokenFile, SkippedInput, SkipReason
 
 STDIN = Path("-")
@@ -41,9 +42,11 @@ class ManifestFiles:
     """The `documents` of each file that has some, and the inputs that are `broken` or `skipped`.
 
     `namespace` is for objects that do not name one. `program` is our command, for advice.
+    An object from a template of the `chart` has that file as its source.
     """
 
-    def __init__(self, namespace: str, program: str) -> None:
+    def __init__(self, namespace: str, program: str, chart: Chart | None) -> None:
+        self._chart = chart
         self._namespace = namespace
         self._program = program
         self._seen: set[str] = set()
@@ -116,9 +119,10 @@ class ManifestFiles:
         if _is_helm_template(path, source):
             self._skip(SkipReason.TEMPLATE, path)
             return
+        templates = templates_by_line(source)
         try:
             for manifest, line in load(source):
-                self._add_document(manifest, path, line)
+                self._add_document(manifest, path, line, templates.get(line, ""))
         except InvalidYaml as error:
             nearby = source.split("\n")[max(error.line - 2, 0) : error.line]
             if path != STDIN and any(map(_MARKUP.search, nearby)):
@@ -126,9 +130,12 @@ class ManifestFiles:
             else:
                 self.broken.add(BrokenFile(name_of(path), error.line, str(error)))
 
-    def _add_document(self, manifest: Json, path: Path, line: int) -> None:
+    def _add_document(self, manifest: Json, path: Path, line: int, template: str) -> None:
         readable = _without_ciphertext(manifest)
-        document = Document(readable, self._namespace, f"{name_of(path)}:{line}")
+        if self._chart and (file := self._chart.file_of(template)):
+            document = Document(readable, self._namespace, file)
+        else:
+            document = Document(readable, self._namespace, f"{name_of(path)}:{line}", template)
         is_opaque = document.kind.startswith(_CIPHERTEXT)
         if is_opaque or readable is not manifest or document.kind == "SealedSecret":
             self.skipped.add(SkippedInput(SkipReason.ENCRYPTED, document.source))
@@ -140,7 +147,7 @@ class ManifestFiles:
             self.documents.setdefault(path, []).append(document)
         elif manifest.keys() >= {"apiVersion", "metadata", "spec"}:
             problem = "the object lacks its kind or apiVersion"
-            self.broken.add(BrokenFile(name_of(path), line, problem, "add it"))
+            self.broken.add(BrokenFile.at(document, problem, "add it"))
         elif part(manifest, "services"):
             self._skip(SkipReason.COMPOSE, path)
 

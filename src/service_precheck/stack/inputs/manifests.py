@@ -16,6 +16,7 @@ from service_precheck.stack.model.producers.producer import unread_gitops_object
 
 from .environments import Environment, environments
 from .files import STDIN, ManifestFiles, name_of
+from .helm import Chart
 from .schema_errors import wrong_fields
 from .skipped_inputs import BrokenFile, SkippedInput, SkipReason
 
@@ -30,13 +31,17 @@ class Inputs:
 
 
 def read_stacks(
-    paths: list[str], namespace: str = "default", program: str = "precheck lint"
+    paths: list[str],
+    namespace: str = "default",
+    program: str = "precheck lint",
+    chart: Chart | None = None,
 ) -> Inputs:
     """Read files and folders. `-` is standard input. Raises UsageError.
 
     `namespace` is for objects that do not name one. `program` is our command, for advice.
+    `chart` is the chart from which Helm has rendered the files.
     """
-    files = ManifestFiles(namespace, program)
+    files = ManifestFiles(namespace, program, chart)
     for path in paths:
         files.add(path)
     if "-" in paths and files.documents and STDIN not in files.documents and not files.broken:
@@ -87,5 +92,5 @@ def _oversized(resource: Object) -> BrokenFile | None:
         variables = (item.name + item.value for item in container.env if item.value)
         if any(len(word) > MAX_VARIABLE_LENGTH for word in (*container.words, *variables)):
             problem = f"an argument or a variable exceeds Linux's {MAX_VARIABLE_LENGTH >> 10} KiB"
-            return BrokenFile.at(resource.source, problem, "move the value to a file")
+            return BrokenFile.at(resource, problem, "move the value to a file")
     return None

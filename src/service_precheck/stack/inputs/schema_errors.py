@@ -61,7 +61,7 @@ class WrongField:
 
     def as_broken_file(self) -> BrokenFile:
         """Return the error for the object's file."""
-        return BrokenFile.at(self.owner.source, f"{self.owner}: {self.problem}", self.remedy)
+        return BrokenFile.at(self.owner, f"{self.owner}: {self.problem}", self.remedy)
 
 
 def wrong_fields(objects: Iterable[Object]) -> Iterator[WrongField]:

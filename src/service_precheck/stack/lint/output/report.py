@@ -30,6 +30,8 @@ class MergedFinding:
         finding = self.finding
         where = "" if self.is_general else f" in {', '.join(self.stacks)}"
         message = f"{finding.subject}{where}: {finding.problem}; {finding.remedy}"
+        if template := finding.location.helm_template:
+            message = f"{template}: {message}"
         return escaped(message, MAX_LINE_LENGTH)
 
 

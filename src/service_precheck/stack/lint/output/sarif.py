@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import quote
 
+from service_precheck.stack.inputs.skipped_inputs import split_source
 from service_precheck.stack.lint.findings import DESCRIPTIONS, Level, Rule
 
 from .report import LintReport
@@ -52,9 +53,11 @@ def _result(rule: Rule, level: Level, message: str, source: str) -> dict[str, ob
     result: dict[str, object] = {"ruleId": rule, "level": level, "message": {"text": message}}
     # The objects of a cluster have no source.
     if source:
-        file, _, line = source.rpartition(":")
-        region = {"startLine": max(int(line), 1)}
-        location = {"artifactLocation": {"uri": _uri(file)}, "region": region}
+        file, line = split_source(source)
+        location: dict[str, object] = {"artifactLocation": {"uri": _uri(file)}}
+        # Without a region, the result is about the whole file.
+        if line:
+            location["region"] = {"startLine": line}
         result["locations"] = [{"physicalLocation": location}]
     return result
 

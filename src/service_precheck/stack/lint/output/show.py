@@ -68,6 +68,7 @@ def _fields(result: MergedFinding) -> dict[str, object]:
         "object": str(subject),
         "namespace": subject.namespace,
         "source": finding.location.source,
+        "template": finding.location.helm_template,
         "stacks": list(filter(None, result.stacks)),
         "wrong": finding.problem,
         "right": finding.remedy,

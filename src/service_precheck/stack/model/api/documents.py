@@ -17,7 +17,8 @@ class Document:
     """One manifest.
 
     default_namespace: the namespace of an object that does not name one.
-    source: the file that contains it, with a line number, or "".
+    source: the file that contains it, with a line number if that is known, or "".
+    helm_template: Helm's name for its template, unless `source` is the template's file, or "".
     expected_from: the object from which an operator will create this one, which no file contains.
     is_complete: False if an expected object may get further keys, ports, labels or pods.
     """
@@ -25,6 +26,7 @@ class Document:
     manifest: Json = field(repr=False)
     default_namespace: str = ""
     source: str = ""
+    helm_template: str = ""
     expected_from: Reference | None = None
     is_complete: bool = True
 

@@ -27,8 +27,7 @@ RELEASES = {"HelmRelease": "helm.toolkit.fluxcd.io", "Kustomization": "kustomize
 class Object:
     """An object of Kubernetes. Objects with the same reference are equal.
 
-    source: the file that contains it, with a line number, or "".
-    expected_from, is_complete: see `Document`.
+    source, helm_template, expected_from, is_complete: see `Document`.
     schema_errors: its fields of the wrong type. The object has defaults in their place.
     """
 
@@ -40,6 +39,7 @@ class Object:
         self.name = document.name
         self.namespace = document.namespace
         self.source = document.source
+        self.helm_template = document.helm_template
         self.expected_from = document.expected_from
         self.is_complete = document.is_complete
         self.schema_errors: list[SchemaError] = []
