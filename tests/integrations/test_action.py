@@ -92,7 +92,7 @@ def test_lint(runner: Runner, tmp_path: Path) -> None:
 
 @pytest.mark.system
 def test_chart(runner: Runner, tmp_path: Path) -> None:
-    """With real Helm, the matcher and SARIF get the files of a chart and its subchart, no lines."""
+    """With real Helm, the matcher and SARIF get the files of a chart and its subchart."""
     files = []
     for folder, name in (("deploy/chart", "shop"), ("deploy/chart/charts/db", "db")):
         (tmp_path / folder / "templates").mkdir(parents=True)
@@ -109,7 +109,9 @@ def test_chart(runner: Runner, tmp_path: Path) -> None:
     assert places == dict.fromkeys(files)
     (run,) = json.loads((tmp_path / "a.sarif").read_text())["runs"]
     locations = [result["locations"][0]["physicalLocation"] for result in run["results"]]
-    assert locations == [{"artifactLocation": {"uri": file}} for file in sorted(files)]
+    assert locations == [
+        {"artifactLocation": {"uri": file}, "region": {"startLine": 1}} for file in sorted(files)
+    ]
 
 
 @pytest.mark.system

@@ -54,10 +54,8 @@ def _result(rule: Rule, level: Level, message: str, source: str) -> dict[str, ob
     # The objects of a cluster have no source.
     if source:
         file, line = split_source(source)
-        location: dict[str, object] = {"artifactLocation": {"uri": _uri(file)}}
-        # Without a region, the result is about the whole file.
-        if line:
-            location["region"] = {"startLine": line}
+        # GitHub requires a line, even for a result about a whole file.
+        location = {"artifactLocation": {"uri": _uri(file)}, "region": {"startLine": line or 1}}
         result["locations"] = [{"physicalLocation": location}]
     return result
 
