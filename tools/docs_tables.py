@@ -25,7 +25,6 @@ results of the benchmark.
 from __future__ import annotations
 
 import re
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -74,6 +73,8 @@ def content(mark: str, docs: Path) -> str:
     kind, _, name = mark.partition(":")
     if kind in scheme_tables.KINDS:
         return scheme_tables.content(mark, docs)
+    if kind == "readme":
+        return front_page(docs.parent / "README.md")
     if kind == "api":
         return docs_api.describe(name)
     if kind == "file":
@@ -87,7 +88,6 @@ def content(mark: str, docs: Path) -> str:
         "auto": auto_options,
         "rules": rules,
         "action": action,
-        "readme": partial(front_page, docs.parent / "README.md"),
     }[mark]()
 
 

@@ -286,9 +286,12 @@ def _did_you_mean(option: AnyOption) -> str:
     return f"did you mean #{option.name}={option.kind.shape}?"
 
 
-def _options_of(name: str) -> tuple[AnyOption, ...]:
-    scheme = schemes.built_in(name)
-    return scheme.options if scheme else ()
+def _in_any_scheme(name: str) -> AnyOption | None:
+    """Return the option with this name of the first built-in scheme that has one."""
+    for scheme in map(schemes.built_in, schemes.BUILT_IN):
+        if scheme and (option := scheme.option(name)):
+            return option
+    return None
 
 
 def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
@@ -298,11 +301,9 @@ def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
             if option.name in names:
                 return f"write #{option.name} after each target in the group"
         return ""
-    if scheme.name == AUTO:
-        options = (option for name in schemes.BUILT_IN for option in _options_of(name))
-        if option := next((option for option in options if option.name == names[0]), None):
-            value = "" if option.kind is FLAG else f"={option.kind.shape}"
-            return f"add a target for one server, as in env(DATABASE_URL)#{option.name}{value}"
+    if scheme.name == AUTO and (known := _in_any_scheme(names[0])):
+        value = "" if known.kind is FLAG else f"={known.kind.shape}"
+        return f"add a target for one server, as in env(NAME)#{known.name}{value}"
     if names[0] in _IN_PATH and (scheme.databases or scheme.name in ("influxdb", "temporal")):
         return f"write it after the host, as in {scheme.name}://HOST/{names[0].upper()}"
     if "tls" in names and scheme.plain:
