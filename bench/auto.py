@@ -17,11 +17,11 @@ from collections import defaultdict
 from fnmatch import fnmatch
 from pathlib import Path
 
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
 from service_precheck.targets.auto import merged
 from service_precheck.targets.building.guessed import discover
 from service_precheck.targets.groups import leaves
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
 
 LABELS = Path(__file__).with_name("auto_labels.jsonl")
 VARIABLES = 500

@@ -8,9 +8,9 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from tests.helpers.limits import Cgroup
-from tests.helpers.tls import Authority
-from tests.helpers.webservers import Nginx
+from harness.limits import Cgroup
+from harness.tls import Authority
+from harness.webservers import Nginx
 
 from .competitors import (
     DEBIAN,

@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING, Self
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.helpers.process import Wrapper
+    from harness.process import Wrapper
 
 # A program that needs almost no memory. Its peak shows how much the measurement adds.
 BASELINE = ["/bin/true"]

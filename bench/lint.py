@@ -11,7 +11,7 @@ from pathlib import Path
 
 import yaml
 
-from tests.stack.builders import large_stack
+from harness.builders import large_stack
 
 from .competitors import InstalledPrograms
 from .launch import Failed

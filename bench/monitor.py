@@ -25,10 +25,10 @@ from bench.launch import Failed, Launcher, Run
 from bench.pod import HOST, SILENT, Ports
 from bench.results import MILLI, Goal, Row
 from bench.services import PASSWORD, SCRAM
-from tests.helpers.netns import NetworkNamespace, Pod
-from tests.helpers.ports import free_port
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
+from harness.netns import NetworkNamespace, Pod
+from harness.ports import free_port
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
 
 ROOT = Path(__file__).resolve().parents[1]
 # The time between two requests for an endpoint, and between two probes of our monitor.

@@ -10,8 +10,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Self
 
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
+from harness.names import ScriptedDNS
+from harness.netns import Etc, NetworkNamespace, resolv_conf
 
 from .launch import Failed, Launcher
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from tests.docker.engine import running_engine
+from harness.docker.engine import running_engine
 from tools.servers import chroot
 
 from .competitors import GATE, PORT, WAIT4X, WAIT_FOR_IT, InstalledPrograms

@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from tests.protocols.postgresql.server import PostgreSQL
+from harness.protocols.postgresql.server import PostgreSQL
 from tools import cgroups
 
 from .competitors import GATE, WAIT4X, InstalledPrograms

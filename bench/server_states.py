@@ -16,16 +16,16 @@ from tempfile import NamedTemporaryFile
 
 from cryptography import x509
 
-from tests.helpers.ports import free_port
-from tests.helpers.tls import Authority
-from tests.helpers.webservers import Nginx
-from tests.protocols.mongodb.server import MongoDB
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.mysql import MySQL
-from tests.protocols.postgresql.pgbouncer import PgBouncer
-from tests.protocols.postgresql.pgpool import pgpool
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
+from harness.ports import free_port
+from harness.protocols.mongodb.server import MongoDB
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import MySQL
+from harness.protocols.postgresql.pgbouncer import PgBouncer
+from harness.protocols.postgresql.pgpool import pgpool
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
+from harness.tls import Authority
+from harness.webservers import Nginx
 from tools.servers import chroot
 
 from .services import PASSWORD

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from bench.competitors import InstalledPrograms
 from bench.results import Goal, Row
-from tests.monitor.servers import SERVERS, Server
+from harness.monitor.servers import SERVERS, Server
 
 STARTS, QUICK_STARTS = 20, 2
 STEPS = (

@@ -17,16 +17,16 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
 
-from tests.helpers import brokers, clickhouse
-from tests.helpers.tls import Authority
-from tests.protocols.amqp.server import RabbitMQ
-from tests.protocols.kafka.server import Kafka
-from tests.protocols.mongodb.server import MongoDB
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.mysql import MySQL
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
-from tests.protocols.stack import Stack
+from harness import brokers, clickhouse
+from harness.protocols.amqp.server import RabbitMQ
+from harness.protocols.kafka.server import Kafka
+from harness.protocols.mongodb.server import MongoDB
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import MySQL
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
+from harness.protocols.stack import Stack
+from harness.tls import Authority
 
 from .competitors import GATE, WAIT4X, InstalledPrograms
 from .cost import measured

@@ -8,11 +8,11 @@ import signal
 import time
 from collections.abc import Iterator
 
-from tests.helpers.recording import Recording, all_recordings, at, replay, shown
-from tests.helpers.signals import reset_ignored_signals
-from tests.helpers.sockets import Behaviour, Connection, Server, hang
-from tests.helpers.suspending import count_hanging_gates, suspend_a_monitor
-from tests.helpers.tls import TLS, Authority
+from harness.recording import Recording, all_recordings, at, replay, shown
+from harness.signals import reset_ignored_signals
+from harness.sockets import Behaviour, Connection, Server, hang
+from harness.suspending import count_hanging_gates, suspend_a_monitor
+from harness.tls import TLS, Authority
 
 from .competitors import GATE, HTTP, NAME, PORT, InstalledPrograms
 from .launch import Failed

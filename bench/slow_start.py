@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from statistics import mean, stdev
 
-from tests.helpers.http_servers import ScriptedHTTP, respond
+from harness.http_servers import ScriptedHTTP, respond
 
 from .competitors import GATE, HTTP, PORT, WAIT4X, InstalledPrograms
 from .lateness import Steps, run_steps

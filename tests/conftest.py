@@ -15,18 +15,18 @@ from typing import TYPE_CHECKING
 import pytest
 from hypothesis import HealthCheck, settings
 
+from harness import guard, process, suites
+from harness.signals import reset_ignored_signals
+from harness.suites import Suite
+from harness.tls import Authority
 from service_precheck.protocols.mysql.abandoned import abandoned_logins
 from service_precheck.system import environment
-from tests.helpers import guard, process, suites
-from tests.helpers.signals import reset_ignored_signals
-from tests.helpers.suites import Suite
-from tests.helpers.tls import Authority
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator
     from pathlib import Path
 
-pytest_plugins = ["tests.helpers.fixtures"]
+pytest_plugins = ["harness.fixtures"]
 # This suite has its own settings, because our helpers do not load on Windows.
 collect_ignore = ["laptop"]
 

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.guides import ROOT
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.ports import free_port
-from tests.helpers.process import Finished, run
-from tests.helpers.sockets import Server
+from harness.guides import ROOT
+from harness.http_servers import ScriptedHTTP, respond
+from harness.ports import free_port
+from harness.process import Finished, run
+from harness.sockets import Server
 
 pytestmark = [pytest.mark.system, pytest.mark.smoke, pytest.mark.timeout(600)]
 

@@ -13,11 +13,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.http_servers import ScriptedHTTP, respond
+from harness.names import ScriptedDNS
+from harness.process import PIP, Finished, Gate, run
+from harness.sockets import Server
 from service_precheck.report.display import HIDE_CURSOR, SHOW_CURSOR
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.process import PIP, Finished, Gate, run
-from tests.helpers.sockets import Server
 from tests.integrations.django_project import DjangoProject
 from tests.stack.snapshot import STACKS, install_kubectl
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.guides import ROOT
 from service_precheck.cli import dispatch
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import NotReady, UsageError
@@ -15,7 +16,6 @@ from service_precheck.kubernetes.locate import locate
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import extras
 from service_precheck.targets.grammar import parse_all
-from tests.helpers.guides import ROOT
 
 
 @pytest.fixture

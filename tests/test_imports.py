@@ -4,10 +4,10 @@ import sys
 
 import pytest
 
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.recording import Recording, play
-from tests.helpers.sockets import Server, answer, hang
-from tests.helpers.tls import TLS, Authority
+from harness.http_servers import ScriptedHTTP, respond
+from harness.recording import Recording, play
+from harness.sockets import Server, answer, hang
+from harness.tls import TLS, Authority
 from tests.process.observing import loaded
 
 pytestmark = pytest.mark.slow

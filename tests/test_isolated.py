@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import service_precheck
-from tests.helpers.process import run
+from harness.process import run
 
 pytestmark = pytest.mark.slow
 

@@ -1,7 +1,7 @@
 """The package on macOS. On Linux, these tests run it in a process that lacks everything that macOS
 lacks.
 
-The workflow `ci` runs them on a real Mac. See `tests.helpers.macos`.
+The workflow `ci` runs them on a real Mac. See `harness.macos`.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ from pathlib import Path
 
 import pytest
 
+from harness import macos
+from harness.attempts import Ask, probe
+from harness.fixtures import Enter
+from harness.http_servers import ScriptedHTTP, respond
+from harness.names import ScriptedDNS
+from harness.ports import free_port
+from harness.process import CLI, GATE, SOURCE, Finished, Gate, run
+from harness.recording import all_recordings, play
+from harness.sockets import Server, hang
+from harness.tls import TLS, Authority
 from service_precheck.net import roots
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
-from tests.helpers import macos
-from tests.helpers.attempts import Ask, probe
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.ports import free_port
-from tests.helpers.process import CLI, GATE, SOURCE, Finished, Gate, run
-from tests.helpers.recording import all_recordings, play
-from tests.helpers.sockets import Server, hang
-from tests.helpers.tls import TLS, Authority
 from tests.kubernetes.scripted import kubeconfig, listed, named, tls_server
 from tests.monitor.running import until
 from tests.net.dns.simulated import Set

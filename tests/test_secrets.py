@@ -19,6 +19,13 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import probe
+from harness.facts import facts_of, path_of
+from harness.http_servers import Request, ScriptedHTTP, respond
+from harness.process import CLI, SOURCE, Finished, Gate, run
+from harness.recording import Recording, all_recordings, at, replay, shown
+from harness.sockets import Behaviour, Connection, Server, answer, hang, say
+from harness.tls import TLS, Authority
 from service_precheck import check
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.secrets import Secrets
@@ -30,13 +37,6 @@ from service_precheck.targets.grammar import parse
 from service_precheck.targets.options.security import PASSWORD_OPTIONS
 from service_precheck.targets.target import AnyOption, Form, Scheme
 from service_precheck.targets.values import VARIABLE
-from tests.helpers.attempts import probe
-from tests.helpers.facts import facts_of, path_of
-from tests.helpers.http_servers import Request, ScriptedHTTP, respond
-from tests.helpers.process import CLI, SOURCE, Finished, Gate, run
-from tests.helpers.recording import Recording, all_recordings, at, replay, shown
-from tests.helpers.sockets import Behaviour, Connection, Server, answer, hang, say
-from tests.helpers.tls import TLS, Authority
 from tests.protocols.grpc.scripted import Scripted, status
 
 # The tests also search for each part, because half a secret is already a leak.

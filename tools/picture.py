@@ -27,12 +27,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.process import CLI, Gate
-from tests.protocols.postgresql.server import HBA, PostgreSQL, program, unprivileged
-from tests.protocols.redis.server import Redis
-from tests.report.screen import Screen
+from harness.names import ScriptedDNS
+from harness.netns import Etc, NetworkNamespace, resolv_conf
+from harness.process import CLI, Gate
+from harness.protocols.postgresql.server import HBA, PostgreSQL, program, unprivileged
+from harness.protocols.redis.server import Redis
+from harness.screen import Screen
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

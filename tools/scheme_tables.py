@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from harness.facts import facts_of
 from service_precheck.connections.kinds import ALIASES
 from service_precheck.core import remedies
 from service_precheck.core.runtime import Runtime
@@ -29,7 +30,6 @@ from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.security import AWS_IAM, AWS_REGION
 from service_precheck.targets.target import COMMON, AnyOption
 from service_precheck.targets.values import FLAG, write_duration
-from tests.helpers.facts import facts_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

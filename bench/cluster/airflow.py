@@ -23,7 +23,7 @@ import tools.cluster.airflow
 from bench.competitors import GATE, InstalledPrograms
 from bench.launch import Failed
 from bench.results import MEBI, Goal, Row
-from tests.cluster.helpers import EXAMPLES, Cluster, Namespace
+from harness.cluster.helpers import EXAMPLES, Cluster, Namespace
 from tools.cluster.settings import STATE
 
 from .cpu_usage import quiet, read_counters

@@ -19,9 +19,9 @@ import tools.cluster.airflow
 from bench.launch import Failed
 from bench.results import Row
 from bench.session import Session, parser
+from harness.cluster.helpers import Cluster, Namespace, Object, new
+from harness.cluster.policy import installed
 from service_precheck.arguments import WAIT_FOR
-from tests.cluster.helpers import Cluster, Namespace, Object, new
-from tests.cluster.policy import installed
 from tools.cluster import cloudnative_pg
 from tools.cluster.__main__ import missing, pid
 from tools.cluster.images import REGISTRY

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 from bench.competitors import GATE, InstalledPrograms
 from bench.results import Goal, Row
+from harness.cluster.helpers import Cluster, Namespace, until
+from harness.cluster.incident import Incident
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
-from tests.cluster.helpers import Cluster, Namespace, until
-from tests.cluster.incident import Incident
 
 from .environment import running_cluster
 

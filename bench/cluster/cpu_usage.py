@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import NamedTuple, TypeVar
 
 from bench import store
-from tests.cluster.helpers import Cluster
+from harness.cluster.helpers import Cluster
 from tools import cgroups
 from tools.cluster.settings import control_group
 

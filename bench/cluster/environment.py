@@ -19,9 +19,9 @@ import dns.message
 import dns.query
 
 from bench.launch import Failed
-from tests.cluster.helpers import ROOT, Cluster
-from tests.helpers.daemon import Daemon
-from tests.helpers.netns import inside
+from harness.cluster.helpers import ROOT, Cluster
+from harness.daemon import Daemon
+from harness.netns import inside
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN
 

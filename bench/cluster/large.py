@@ -19,7 +19,7 @@ from typing import NamedTuple
 from bench.competitors import GATE, InstalledPrograms
 from bench.launch import Failed
 from bench.results import Goal, Row
-from tests.cluster.helpers import Object
+from harness.cluster.helpers import Object
 from tools.cluster.settings import BIN
 
 from . import simulated_objects

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from bench.launch import Failed
-from tests.cluster.helpers import Cluster
+from harness.cluster.helpers import Cluster
 from tools import cgroups
 from tools.cluster.daemons import AUDIT, WRITES, nodes
 from tools.cluster.settings import control_group

@@ -1,7 +1,7 @@
 """Early starts and blocked pods in five releases with migrations, for each way to wait.
 
-Flux releases the migrations example, as in `tests.cluster.migrations.story`. Each variant replaces
-the init containers of the shop. The Job keeps its own gate, which waits for the database.
+Flux releases the migrations example, as in `harness.cluster.migrations.story`. Each variant
+replaces the init containers of the shop. The Job keeps its own gate, which waits for the database.
 """
 
 from __future__ import annotations
@@ -13,10 +13,10 @@ import yaml
 
 from bench.competitors import GATE, WAIT4X, InstalledPrograms
 from bench.results import Goal, Row
-from tests.cluster.helpers import IMAGES, Cluster, Namespace, Object
-from tests.cluster.migrations.deployers import FluxDeployer, repository
-from tests.cluster.migrations.story import Releases, Step
-from tests.cluster.migrations.versions import FAILING, load_images
+from harness.cluster.helpers import IMAGES, Cluster, Namespace, Object
+from harness.cluster.migrations.deployers import FluxDeployer, repository
+from harness.cluster.migrations.story import Releases, Step
+from harness.cluster.migrations.versions import FAILING, load_images
 from tools.cluster import services
 from tools.cluster.flux import Flux
 from tools.cluster.images import REGISTRY

@@ -1,6 +1,6 @@
 """`python -m bench.cluster.operator`: run Miniflux with the real CloudNativePG operator.
 
-Three Deployments go through the stories of `tests.operator.stories` side by side: one with the
+Three Deployments go through the stories of `harness.operator.stories` side by side: one with the
 annotation, one without a gate, and one with wait4x as an init container. The samples go to
 `bench/results/operator.json`.
 """
@@ -14,10 +14,10 @@ from functools import partial
 from bench.competitors import debian_wait4x
 from bench.results import Row
 from bench.session import Session, parser
-from tests.cluster.helpers import Object
-from tests.cluster.policy import installed
-from tests.operator.postgres import install_operator, with_volumes
-from tests.operator.stories import ANNOTATION, NO_GATE, Outcomes, Stories, miniflux
+from harness.cluster.helpers import Object
+from harness.cluster.policy import installed
+from harness.operator.postgres import install_operator, with_volumes
+from harness.operator.stories import ANNOTATION, NO_GATE, Outcomes, Stories, miniflux
 from tools.cluster import cloudnative_pg
 from tools.cluster.images import REGISTRY, archive
 

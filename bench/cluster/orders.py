@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from bench.competitors import GATE, InstalledPrograms
 from bench.launch import Failed
 from bench.results import Goal, Row
-from tests.cluster.helpers import Namespace
-from tests.cluster.orders import apply_one_by_one, shuffled
+from harness.cluster.helpers import Namespace
+from harness.cluster.orders import apply_one_by_one, shuffled
 from tools.cluster import services
 
 from .environment import running_cluster

@@ -13,9 +13,9 @@ from datetime import datetime
 import tools.cluster.services
 from bench.competitors import GATE, InstalledPrograms
 from bench.results import Row
-from tests.cluster.helpers import Namespace, ready_since
-from tests.cluster.policy import installed
-from tests.cluster.rotation import OLD_PASSWORD, PASSWORD, client, secret, start_postgres
+from harness.cluster.helpers import Namespace, ready_since
+from harness.cluster.policy import installed
+from harness.cluster.rotation import OLD_PASSWORD, PASSWORD, client, secret, start_postgres
 
 from .environment import running_cluster
 

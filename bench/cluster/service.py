@@ -18,8 +18,8 @@ from bench.lateness import Steps, run_steps
 from bench.launch import Failed, Launcher
 from bench.results import Row
 from bench.slow_start import MAX_WAIT_SECONDS, Start, draw_waits, rows
-from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
-from tests.helpers.netns import Etc, inside, resolv_conf
+from harness.cluster.helpers import IMAGES, Namespace, Object, new, until
+from harness.netns import Etc, inside, resolv_conf
 from tools.cluster.daemons import nodes
 
 from .environment import Network, running_cluster

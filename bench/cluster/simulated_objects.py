@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
-from tests.cluster.helpers import Object
+from harness.cluster.helpers import Object
 
 APPLICATIONS = 28
 PODS_PER_TEAM = 100

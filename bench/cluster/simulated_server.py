@@ -16,8 +16,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from urllib.parse import parse_qsl, urlsplit
 
+from harness.cluster.helpers import Object
 from service_precheck.kubernetes.kinds import Kind, built_in, is_always_served, names
-from tests.cluster.helpers import Object
 
 KINDS = [kind for kind in map(built_in, names()) if kind and is_always_served(kind)]
 # The spelling of a kind matters only if there are such objects.

@@ -16,7 +16,7 @@ from statistics import stdev
 
 from bench.competitors import GATE, WAIT4X, InstalledPrograms
 from bench.results import Goal, Row
-from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
+from harness.cluster.helpers import IMAGES, Namespace, Object, new, until
 from tools.cluster import images
 from tools.cluster.daemons import nodes
 

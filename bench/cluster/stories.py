@@ -26,7 +26,7 @@ import tools.cluster.services
 from bench.competitors import GATE, InstalledPrograms
 from bench.launch import Failed
 from bench.results import MEBI, MILLI, Row
-from tests.cluster.helpers import EXAMPLES, Cluster, Namespace, until
+from harness.cluster.helpers import EXAMPLES, Cluster, Namespace, until
 from tools import cgroups
 from tools.cluster.settings import NODES, control_group
 

@@ -10,7 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any, Self
 
 from bench.launch import Failed
-from tests.cluster.helpers import Cluster
+from harness.cluster.helpers import Cluster
 from tools.cluster.addons import KUBECTL
 
 from .variants import is_gate

@@ -16,8 +16,8 @@ from pathlib import Path
 from bench.competitors import InstalledPrograms
 from bench.launch import Failed
 from bench.results import Goal, Row
+from harness.cluster.helpers import IMAGES, Namespace, Object, until
 from service_precheck.stack.why.reading.requests import KINDS
-from tests.cluster.helpers import IMAGES, Namespace, Object, until
 from tools.cluster.settings import BIN, STATE, kubeconfig
 
 from .environment import running_cluster

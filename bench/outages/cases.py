@@ -7,9 +7,8 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from functools import partial
 
-from tests.helpers.http_servers import HOLD, Answer, respond
-from tests.helpers.ports import free_port
-from tests.monitor.shop.outages import (
+from harness.http_servers import HOLD, Answer, respond
+from harness.monitor.shop.outages import (
     break_api,
     change_password,
     forbid_writes,
@@ -19,6 +18,7 @@ from tests.monitor.shop.outages import (
     limit_redis,
     take_all_connections,
 )
+from harness.ports import free_port
 
 from .deployments import HORIZON, WAGTAIL, Application, Deployment
 

@@ -14,13 +14,13 @@ from pathlib import Path
 from urllib.request import urlopen
 
 from bench.launch import Failed
-from tests.helpers.http_servers import respond
-from tests.helpers.ports import free_port
-from tests.helpers.process import SOURCE
-from tests.monitor.replicas import Replica
-from tests.monitor.shop.scene import PASSWORD, ROOT, Servers
-from tests.protocols.postgresql.server import program
-from tests.protocols.redis.server import Redis
+from harness.http_servers import respond
+from harness.monitor.replicas import Replica
+from harness.monitor.shop.scene import PASSWORD, ROOT, Servers
+from harness.ports import free_port
+from harness.process import SOURCE
+from harness.protocols.postgresql.server import program
+from harness.protocols.redis.server import Redis
 
 ENVIRONMENT = ROOT / ".venv/outages"
 PYTHON = str(ENVIRONMENT / "bin/python")

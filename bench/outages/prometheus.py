@@ -12,10 +12,10 @@ from tempfile import TemporaryDirectory
 import yaml
 
 from bench.launch import Failed
-from tests.helpers.daemon import Daemon
-from tests.helpers.ports import free_port
-from tests.helpers.process import need
-from tests.monitor.shop.scene import ROOT
+from harness.daemon import Daemon
+from harness.monitor.shop.scene import ROOT
+from harness.ports import free_port
+from harness.process import need
 
 from .deployments import START_SECONDS, get
 

@@ -11,9 +11,9 @@ from functools import partial
 from pathlib import Path
 
 from bench.launch import Failed
-from tests.helpers.ports import free_port
-from tests.monitor.replicas import Replica
-from tests.monitor.shop.scene import Series
+from harness.monitor.replicas import Replica
+from harness.monitor.shop.scene import Series
+from harness.ports import free_port
 
 from .cases import ALERT_SECONDS, PAGE, PAUSE, Case
 from .deployments import START_SECONDS, WAGTAIL, WITHOUT_MONITOR, Deployment, Reply, Website, get

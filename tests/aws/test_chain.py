@@ -9,11 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck import Monitor
-from service_precheck.net.aws import cache
-from service_precheck.system import cleanup, clock
-from tests.helpers.attempts import Ask
-from tests.helpers.aws import (
+from harness.attempts import Ask
+from harness.aws import (
     ACCESS,
     IDENTITY,
     ISOLATED,
@@ -25,10 +22,13 @@ from tests.helpers.aws import (
     granted,
     use,
 )
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import HOLD, ScriptedHTTP, respond
-from tests.helpers.process import Gate, run
-from tests.helpers.tls import Authority
+from harness.fixtures import Enter
+from harness.http_servers import HOLD, ScriptedHTTP, respond
+from harness.process import Gate, run
+from harness.tls import Authority
+from service_precheck import Monitor
+from service_precheck.net.aws import cache
+from service_precheck.system import cleanup, clock
 
 pytestmark = pytest.mark.slow
 

@@ -2,13 +2,13 @@
 
 import pytest
 
+from harness.aws import STATIC
+from harness.process import run
 from service_precheck import UsageError, check
 from service_precheck.system import extras
 from service_precheck.targets import grammar
 from service_precheck.targets.options.security import INSECURE, wants_tls
 from service_precheck.targets.target import Target
-from tests.helpers.aws import STATIC
-from tests.helpers.process import run
 
 SERVERS = ("s3s://127.0.0.1:1", "postgresql://app@127.0.0.1:1", "mysql://app@127.0.0.1:1")
 

@@ -9,6 +9,8 @@ from botocore.auth import SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 from botocore.session import Session
 
+from harness.attempts import Ask
+from harness.aws import SESSION, STATIC, use
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.aws import sigv4
 from service_precheck.probe_steps import aws
@@ -16,8 +18,6 @@ from service_precheck.system import clock
 from service_precheck.targets import grammar
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask
-from tests.helpers.aws import SESSION, STATIC, use
 
 pytestmark = pytest.mark.slow
 

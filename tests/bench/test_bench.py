@@ -21,8 +21,8 @@ from bench.monitor import Program
 from bench.results import Goal, Row, as_json, from_json, table
 from bench.server_states import http_states
 from bench.verdicts import PORT_CHECK, judged
-from tests.helpers.netns import Etc
-from tests.helpers.process import need, need_root
+from harness.netns import Etc
+from harness.process import need, need_root
 
 pytestmark = pytest.mark.system
 

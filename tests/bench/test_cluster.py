@@ -18,7 +18,7 @@ from bench.cluster.variants import VARIANTS, is_gate, pod_spec, rewritten, ungat
 from bench.cluster.watch import Pods
 from bench.competitors import GATE, NSLOOKUP, WAIT4X
 from bench.launch import Failed
-from tests.cluster.helpers import EXAMPLES, IMAGES
+from harness.cluster.helpers import EXAMPLES, IMAGES
 from tools import cgroups
 from tools.cluster.airflow import NAME, REQUIREMENTS
 from tools.cluster.images import REGISTRY

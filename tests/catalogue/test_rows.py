@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from harness.attempts import guessed
+from harness.builders import Json, pod, service
 from service_precheck import UsageError
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.catalogue.rows import Category, KnownService
@@ -14,8 +16,6 @@ from service_precheck.catalogue.services import SERVICES
 from service_precheck.cli import graph, lint
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse
-from tests.helpers.attempts import guessed
-from tests.stack.builders import Json, pod, service
 
 PROBED = [row for row in SERVICES if row.probe]
 BACKING_SERVICES = [row for row in SERVICES if row.category.is_backing_service]

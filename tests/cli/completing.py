@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tests.helpers.process import CLI, run
+from harness.process import CLI, run
 
 
 def choices(line: str, folder: Path, **variables: str) -> set[str]:

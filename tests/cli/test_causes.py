@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.process import call, run
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.core.runtime import Runtime
 from service_precheck.system import environment
-from tests.helpers.process import call, run
 
 
 def test_all_causes_are_listed() -> None:

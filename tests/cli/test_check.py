@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.names import ScriptedDNS
+from harness.process import CLI, Finished, Gate, call, run
+from harness.sockets import Server, close, hang, say
 from service_precheck.targets.target import quoted
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.process import CLI, Finished, Gate, call, run
-from tests.helpers.sockets import Server, close, hang, say
 
 # A server that speaks first is ready at once, so that no real time has to pass.
 GREET = say(b"hello\n")

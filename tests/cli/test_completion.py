@@ -15,13 +15,13 @@ from pathlib import Path
 
 import pytest
 
+from harness.process import CLI, need, run
 from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.cli import gate as cli
 from service_precheck.core import remedies
 from service_precheck.targets import schemes
 from service_precheck.targets.target import COMMON
 from tests.cli.completing import choices
-from tests.helpers.process import CLI, need, run
 
 pytestmark = pytest.mark.slow
 

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.process import PIP, SOURCE, run
+from harness.sockets import Server, say
 from service_precheck.targets import schemes
 from tests.cli.completing import choices
-from tests.helpers.fixtures import Enter
-from tests.helpers.process import PIP, SOURCE, run
-from tests.helpers.sockets import Server, say
 
 pytestmark = pytest.mark.slow
 

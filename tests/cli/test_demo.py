@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.process import CLI, Gate
-from tests.report.screen import Screen
+from harness.process import CLI, Gate
+from harness.screen import Screen
 
 pytestmark = pytest.mark.slow
 

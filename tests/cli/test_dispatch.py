@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.process import CLI, GATE, Finished, need_root, run
 from service_precheck.arguments import SUBCOMMANDS, misplaced_subcommand, read_gate_arguments
 from service_precheck.cli import dispatch
 from service_precheck.core.project import VERSION
 from service_precheck.core.runtime import Runtime
-from tests.helpers.process import CLI, GATE, Finished, need_root, run
 
 
 def precheck(*arguments: str) -> Finished:

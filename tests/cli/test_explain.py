@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, NoReturn
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.names import ScriptedDNS
+from harness.netns import Etc, NetworkNamespace, resolv_conf
+from harness.process import CLI, GATE, Finished, Wrapper, call, run
 from service_precheck.cli import explain
 from service_precheck.targets import schemes
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.process import CLI, GATE, Finished, Wrapper, call, run
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

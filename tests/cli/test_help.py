@@ -8,13 +8,13 @@ import sys
 
 import pytest
 
+from harness.process import CLI, GATE, SOURCE, call, run
 from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, spellings
 from service_precheck.cli import dispatch
 from service_precheck.cli.gate import understand
 from service_precheck.cli.help import known_words
 from service_precheck.cli.subcommands import overview
 from service_precheck.targets import schemes
-from tests.helpers.process import CLI, GATE, SOURCE, call, run
 
 Capture = pytest.CaptureFixture[str]
 
@@ -158,7 +158,7 @@ def test_the_three_steps(file: str) -> None:
         ("--env DATABASE_URL", "env(DATABASE_URL)"),
         ("--env-file .env", "auto#file=.env"),
         ("auto --dry-run", "precheck explain auto"),
-        ("auto#role=primary", "env(DATABASE_URL)#role=primary"),
+        ("auto#role=primary", "env(NAME)#role=primary"),
         ("auto#file=.env env(REDIS_URL)", "env() reads no files"),
         ("DATABASE_URL", "write env(DATABASE_URL)"),
         ("any(cache,DATABASE_URL)", "write env(DATABASE_URL)"),

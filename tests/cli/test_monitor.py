@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.limits import PID1, Cgroup
-from tests.helpers.netns import Pod
-from tests.helpers.ports import free_port
-from tests.helpers.process import CLI, Gate, Wrapper, run
-from tests.helpers.sockets import Full, Server, hang
+from harness.fixtures import Enter
+from harness.http_servers import ScriptedHTTP, respond
+from harness.limits import PID1, Cgroup
+from harness.netns import Pod
+from harness.ports import free_port
+from harness.process import CLI, Gate, Wrapper, run
+from harness.sockets import Full, Server, hang
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.helpers.process import Finished, call
+from harness.process import Finished, call
 from tests.kubernetes.scripted import ApiServer, kubeconfig, ok
 
 

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from harness.process import Gate
 from service_precheck.cli.ready_file import INTERVAL_SECONDS
-from tests.helpers.process import Gate
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.process import CLI, Finished, run
+from harness.process import CLI, Finished, run
 from tests.stack.snapshot import install_kubectl
 
 pytestmark = pytest.mark.slow

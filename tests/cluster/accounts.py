@@ -9,8 +9,8 @@ from pathlib import Path
 
 import yaml
 
-from tests.cluster.helpers import Namespace, Object
-from tests.helpers.process import CLI, GATE, Gate
+from harness.cluster.helpers import Namespace, Object
+from harness.process import CLI, GATE, Gate
 from tools.cluster.pki import PKI
 from tools.cluster.settings import API
 

@@ -22,7 +22,7 @@ from collections.abc import Callable, Generator, Iterator
 import pytest
 
 import tools.cluster.services
-from tests.cluster.helpers import Cluster, Namespace, Object, exclusively, new, until
+from harness.cluster.helpers import Cluster, Namespace, Object, exclusively, new, until
 from tools.cluster import __main__ as run
 
 

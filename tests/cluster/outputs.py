@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from tests.cluster.helpers import EXPECTED, IMAGES, Namespace, until
+from harness.cluster.helpers import EXPECTED, IMAGES, Namespace, until
 
 # Patterns for the parts that differ between runs, and the text that replaces each part.
 CHANGES = (

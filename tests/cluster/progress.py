@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable
 
-from tests.cluster.helpers import Cluster, Object
+from harness.cluster.helpers import Cluster, Object
 
 # After this many restarts, a container is in a crash loop.
 RESTARTS = 3

@@ -9,7 +9,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from tests.cluster.helpers import Cluster, Object
+from harness.cluster.helpers import Cluster, Object
 from tests.stack.snapshot import HOME, Snapshot
 
 IS_RECORDING = os.environ.get("PRECHECK_SNAPSHOTS") == "write"

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests.cluster.helpers import Namespace, new
+from harness.cluster.helpers import Namespace, new
 
 
 @contextmanager

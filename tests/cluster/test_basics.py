@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-from tests.cluster.helpers import Cluster, Namespace, until
-from tests.cluster.workloads import BUSYBOX, OURS, follow_guide
-from tests.helpers.guides import ROOT
+from harness.cluster.helpers import Cluster, Namespace, until
+from harness.cluster.workloads import BUSYBOX, OURS, follow_guide
+from harness.guides import ROOT
 
 pytestmark = [pytest.mark.timeout(300)]
 
@@ -166,7 +166,7 @@ def test_evidence_of_a_failure(namespace: Namespace, tmp_path: Path) -> None:
     log = ("logs", "shop", "-c", "precheck")
     until(lambda: "[name-not-found]" in namespace.kubectl(*log, check=False), namespace.problems)
     (tmp_path / "test_failure.py").write_text(f"""
-from tests.cluster.helpers import Cluster, Namespace
+from harness.cluster.helpers import Cluster, Namespace
 
 def test():
     namespace = Namespace(Cluster(), "")

@@ -12,7 +12,16 @@ import time
 import pytest
 import yaml
 
-from tests.cluster.helpers import EXAMPLES, IMAGES, ROOT, Namespace, Object, new, ready_since, until
+from harness.cluster.helpers import (
+    EXAMPLES,
+    IMAGES,
+    ROOT,
+    Namespace,
+    Object,
+    new,
+    ready_since,
+    until,
+)
 
 pytestmark = [pytest.mark.timeout(600)]
 

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.cluster.helpers import Namespace, until
-from tests.cluster.policy import (
+from harness.cluster.helpers import Namespace, until
+from harness.cluster.policy import (
     ABSENT_IMAGE,
     GATE_IMAGE,
     IMAGE_CHECK,
@@ -20,7 +20,7 @@ from tests.cluster.policy import (
     gate_image,
     wait_for_policy,
 )
-from tests.cluster.workloads import restrict, set_quota
+from harness.cluster.workloads import restrict, set_quota
 from tools.cluster.settings import BIN, HAS_BETA_POLICY, kubeconfig
 from tools.deploy import DEPLOY
 from tools.servers.conda import HELM_4

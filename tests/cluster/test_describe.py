@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cluster.helpers import Namespace
+from harness.cluster.helpers import Namespace
+from harness.cluster.workloads import BUSYBOX, OURS
 from tests.cluster.outputs import wait_for_output
-from tests.cluster.workloads import BUSYBOX, OURS
 
 pytestmark = [pytest.mark.timeout(300)]
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cluster.helpers import (
+from harness.cluster.helpers import (
     EXAMPLES,
     Namespace,
     addresses_since,

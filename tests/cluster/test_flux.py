@@ -16,12 +16,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from image.chart import chart_version
-from service_precheck.core.project import VERSION
-from service_precheck.stack.model.api.injection import COMPONENT_GATE
-from tests.cluster.asking import why, why_as_viewer
-from tests.cluster.charts import story
-from tests.cluster.helpers import (
+from harness.cluster.asking import why, why_as_viewer
+from harness.cluster.helpers import (
     EXAMPLES,
     IMAGES,
     Cluster,
@@ -32,10 +28,8 @@ from tests.cluster.helpers import (
     ready_since,
     until,
 )
-from tests.cluster.migrations.deployers import FluxDeployer
-from tests.cluster.migrations.outcomes import assert_safe_releases
-from tests.cluster.outputs import wait_for_output
-from tests.cluster.policy import (
+from harness.cluster.migrations.deployers import FluxDeployer
+from harness.cluster.policy import (
     ABSENT_IMAGE,
     GATE_IMAGE,
     HARDENED,
@@ -47,8 +41,14 @@ from tests.cluster.policy import (
     repository_of,
     wait_for_policy,
 )
-from tests.cluster.workloads import restrict, server, workload
-from tests.helpers.guides import commands, guide, section
+from harness.cluster.workloads import restrict, server, workload
+from harness.guides import commands, guide, section
+from image.chart import chart_version
+from service_precheck.core.project import VERSION
+from service_precheck.stack.model.api.injection import COMPONENT_GATE
+from tests.cluster.charts import story
+from tests.cluster.migrations.outcomes import assert_safe_releases
+from tests.cluster.outputs import wait_for_output
 from tools.cluster.flux import Flux, missing
 from tools.deploy import DEPLOY
 

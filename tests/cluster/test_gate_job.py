@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from harness.cluster.helpers import EXAMPLES, Namespace, new, until
+from harness.cluster.workloads import OURS, program
 from service_precheck.core.project import DEFAULT_IMAGE
-from tests.cluster.helpers import EXAMPLES, Namespace, new, until
-from tests.cluster.workloads import OURS, program
 
 pytestmark = [pytest.mark.timeout(300)]
 

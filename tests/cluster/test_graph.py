@@ -6,10 +6,10 @@ import json
 
 import pytest
 
+from harness.builders import service, with_pod, workload
+from harness.cluster.asking import User
+from harness.cluster.helpers import Namespace, new, until
 from service_precheck.stack.inputs.listings import PAGE_SIZE
-from tests.cluster.asking import User
-from tests.cluster.helpers import Namespace, new, until
-from tests.stack.builders import service, with_pod, workload
 
 pytestmark = [pytest.mark.timeout(300)]
 

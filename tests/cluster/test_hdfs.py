@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import tools.cluster.hadoop
-from tests.cluster.helpers import (
+from harness.cluster.helpers import (
     EXAMPLES,
     Namespace,
     Object,

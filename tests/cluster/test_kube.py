@@ -20,10 +20,10 @@ from urllib.parse import quote
 
 import pytest
 
+from harness.cluster.helpers import Cluster, Namespace, Object, new, until
+from harness.cluster.workloads import BUSYBOX, OURS, UNREADY, job, template, workload
+from harness.fixtures import Enter
 from tests.cluster.accounts import Account, make_ready, rights, running, serving
-from tests.cluster.helpers import Cluster, Namespace, Object, new, until
-from tests.cluster.workloads import BUSYBOX, OURS, UNREADY, job, template, workload
-from tests.helpers.fixtures import Enter
 from tests.kubernetes.label_selectors import INVALID_SELECTORS, SELECTORS
 from tests.protocols.kube.documented import TRANSLATIONS
 from tools.cluster.addons import KUBECTL

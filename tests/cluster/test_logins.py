@@ -6,12 +6,12 @@ from collections.abc import Iterator
 
 import pytest
 
+from harness.cluster.asking import User
+from harness.cluster.helpers import Cluster, Namespace, Object, exclusively, new, until
+from harness.cluster.policy import installed
+from harness.cluster.rotation import PASSWORD, POSTGRES, PSQL, SERVICES, server
+from harness.cluster.workloads import workload
 from service_precheck.arguments import WAIT_FOR
-from tests.cluster.asking import User
-from tests.cluster.helpers import Cluster, Namespace, Object, exclusively, new, until
-from tests.cluster.policy import installed
-from tests.cluster.rotation import PASSWORD, POSTGRES, PSQL, SERVICES, server
-from tests.cluster.workloads import workload
 from tools.cluster.cloudnative_pg import MINIFLUX, miniflux_archive
 from tools.cluster.images import REGISTRY
 from tools.cluster.settings import kubeconfig

@@ -11,8 +11,7 @@ import re
 import pytest
 import yaml
 
-from service_precheck.core.project import DEFAULT_IMAGE
-from tests.cluster.helpers import (
+from harness.cluster.helpers import (
     ROOT,
     Namespace,
     Object,
@@ -20,7 +19,8 @@ from tests.cluster.helpers import (
     new,
     until,
 )
-from tests.cluster.workloads import BUSYBOX, OURS, RESTRICTED
+from harness.cluster.workloads import BUSYBOX, OURS, RESTRICTED
+from service_precheck.core.project import DEFAULT_IMAGE
 
 pytestmark = [pytest.mark.timeout(600)]
 

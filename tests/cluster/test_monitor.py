@@ -9,9 +9,9 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.cluster.asking import why
-from tests.cluster.helpers import EXAMPLES, Namespace, until
-from tests.helpers.daemon import Daemon
+from harness.cluster.asking import why
+from harness.cluster.helpers import EXAMPLES, Namespace, until
+from harness.daemon import Daemon
 from tools.cluster.addons import KUBECTL
 
 pytestmark = [pytest.mark.timeout(600)]

@@ -9,7 +9,7 @@ import re
 
 import pytest
 
-from tests.cluster.helpers import (
+from harness.cluster.helpers import (
     EXAMPLES,
     Namespace,
     expected_log,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cluster.helpers import Namespace, until
-from tests.cluster.orders import apply_one_by_one, shuffled
+from harness.cluster.helpers import Namespace, until
+from harness.cluster.orders import apply_one_by_one, shuffled
 
 pytestmark = [pytest.mark.timeout(600), pytest.mark.usefixtures("services")]
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.process import run
+from harness.process import run
 from tools.cluster.settings import BIN, ROOT
 
 KUBECTL = BIN / "kubectl"

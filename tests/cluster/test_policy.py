@@ -13,6 +13,25 @@ import msgspec
 import pytest
 import yaml
 
+from harness.cluster.asking import User
+from harness.cluster.helpers import EXAMPLES, IMAGES, Namespace, Object, gate_result, new, until
+from harness.cluster.policy import (
+    GATE_IMAGE,
+    HARDENED,
+    admitted,
+    annotated,
+    installed,
+    labelled,
+    order,
+    policy_text,
+    through_component,
+    why,
+)
+from harness.cluster.workloads import BUSYBOX, RESTRICTED, follow_guide
+from harness.daemon import Daemon
+from harness.deploy import with_component
+from harness.ports import free_port
+from harness.tls import Authority
 from service_precheck.arguments import OPEN, WAIT_FOR
 from service_precheck.stack.model.api import injection
 from service_precheck.stack.model.api.containers import Container
@@ -26,27 +45,8 @@ from service_precheck.stack.model.api.injection import (
 from service_precheck.stack.model.api.pods import PodTemplate
 from service_precheck.targets.grammar import OFF_WORDS
 from tests.cluster import webhook
-from tests.cluster.asking import User
 from tests.cluster.charts import story
-from tests.cluster.helpers import EXAMPLES, IMAGES, Namespace, Object, gate_result, new, until
-from tests.cluster.policy import (
-    GATE_IMAGE,
-    HARDENED,
-    admitted,
-    annotated,
-    installed,
-    labelled,
-    order,
-    policy_text,
-    through_component,
-    why,
-)
 from tests.cluster.registration import registered
-from tests.cluster.workloads import BUSYBOX, RESTRICTED, follow_guide
-from tests.helpers.daemon import Daemon
-from tests.helpers.deploy import with_component
-from tests.helpers.ports import free_port
-from tests.helpers.tls import Authority
 from tools.cluster.flux import tar_gz
 from tools.cluster.settings import BIN, kubeconfig
 

@@ -8,13 +8,13 @@ from collections.abc import Iterator, Mapping
 
 import pytest
 
+from harness.cluster import asking
+from harness.cluster.asking import User
+from harness.cluster.helpers import Namespace, Object, gate_result, new, until
+from harness.cluster.policy import installed, why
+from harness.cluster.workloads import server, workload
+from harness.guides import commands, guide, section
 from service_precheck.arguments import WAIT_FOR
-from tests.cluster import asking
-from tests.cluster.asking import User
-from tests.cluster.helpers import Namespace, Object, gate_result, new, until
-from tests.cluster.policy import installed, why
-from tests.cluster.workloads import server, workload
-from tests.helpers.guides import commands, guide, section
 from tools.cluster.settings import kubeconfig
 
 pytestmark = pytest.mark.timeout(600)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from harness.cluster.helpers import Namespace, Object, new, until
+from harness.cluster.policy import GATE_IMAGE, installed, why
+from harness.cluster.rotation import OLD_PASSWORD, PASSWORD, client, secret, start_postgres
+from harness.deploy import image_fields, with_component
 from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.model.api.injection import INJECT
-from tests.cluster.helpers import Namespace, Object, new, until
-from tests.cluster.policy import GATE_IMAGE, installed, why
-from tests.cluster.rotation import OLD_PASSWORD, PASSWORD, client, secret, start_postgres
-from tests.helpers.deploy import image_fields, with_component
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.usefixtures("services")]
 

@@ -9,15 +9,15 @@ from collections.abc import Iterator
 
 import pytest
 
-from service_precheck.arguments import OPEN
-from service_precheck.stack.model.api.injection import COMPONENT_GATE
-from tests.cluster.helpers import Namespace, gate_result
-from tests.cluster.incident import Incident
-from tests.cluster.policy import (
+from harness.cluster.helpers import Namespace, gate_result
+from harness.cluster.incident import Incident
+from harness.cluster.policy import (
     order,
     wait_for_policy,
     why,
 )
+from service_precheck.arguments import OPEN
+from service_precheck.stack.model.api.injection import COMPONENT_GATE
 
 pytestmark = pytest.mark.timeout(600)
 

@@ -18,8 +18,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.helpers import ROOT, Cluster, Namespace, until
-from tests.helpers.fixtures import Enter
+from harness.cluster.helpers import ROOT, Cluster, Namespace, until
+from harness.fixtures import Enter
 from tools import cgroups
 from tools.cluster.images import REGISTRY
 from tools.cluster.inside import FOLDERS, KERNEL
@@ -49,7 +49,7 @@ def checkout(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """
     copy = tmp_path_factory.mktemp("checkout")
     for path in ROOT.iterdir():
-        if path.name in ("tests", "tools"):
+        if path.name in ("harness", "tests", "tools"):
             shutil.copytree(path, copy / path.name, ignore=shutil.ignore_patterns("__pycache__"))
         elif not path.name.startswith("."):
             (copy / path.name).symlink_to(path)

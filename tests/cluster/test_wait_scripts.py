@@ -1,7 +1,7 @@
 """The lines for Kubernetes on the page "Replace a wait script", on a real cluster.
 
 Each test takes its lines from the page, and runs both sides in several states of real objects.
-`tests/helpers/wait_scripts.py` explains how to provide k8s-wait-for and kubernetes-entrypoint.
+`harness/wait_scripts.py` explains how to provide k8s-wait-for and kubernetes-entrypoint.
 """
 
 from __future__ import annotations
@@ -16,12 +16,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.accounts import Account, make_ready, rights, running, serving
-from tests.cluster.helpers import Cluster, Namespace, Object, new, until
-from tests.cluster.workloads import UNREADY, job, template, workload
-from tests.helpers.process import GATE
-from tests.helpers.sockets import Server, hang
-from tests.helpers.wait_scripts import (
+from harness.cluster.helpers import Cluster, Namespace, Object, new, until
+from harness.cluster.workloads import UNREADY, job, template, workload
+from harness.process import GATE
+from harness.sockets import Server, hang
+from harness.wait_scripts import (
     BOTH,
     NEITHER,
     ONLY_GATE,
@@ -33,6 +32,7 @@ from tests.helpers.wait_scripts import (
     for_lines,
     together,
 )
+from tests.cluster.accounts import Account, make_ready, rights, running, serving
 from tools.cluster.pki import PKI
 from tools.cluster.settings import API, BIN, NODES
 

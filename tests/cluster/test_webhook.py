@@ -9,14 +9,14 @@ from pathlib import Path
 import pytest
 import yaml
 
+from harness.cluster.helpers import Namespace, new, until
+from harness.cluster.workloads import OURS
+from harness.daemon import Daemon
+from harness.guides import DOCS, blocks
+from harness.ports import free_port
+from harness.tls import Authority
 from tests.cluster import webhook
-from tests.cluster.helpers import Namespace, new, until
 from tests.cluster.registration import registered
-from tests.cluster.workloads import OURS
-from tests.helpers.daemon import Daemon
-from tests.helpers.guides import DOCS, blocks
-from tests.helpers.ports import free_port
-from tests.helpers.tls import Authority
 
 pytestmark = pytest.mark.timeout(300)
 

@@ -19,9 +19,9 @@ from functools import cached_property
 import pytest
 import yaml
 
+from harness.cluster.asking import SWAPS, User
+from harness.cluster.helpers import Cluster, Namespace, Object
 from service_precheck.stack.why.reading.requests import KINDS
-from tests.cluster.asking import SWAPS, User
-from tests.cluster.helpers import Cluster, Namespace, Object
 from tests.cluster.progress import gate_has_reported, stages
 from tests.cluster.recorder import IS_RECORDING, record
 from tests.stack.broken import IN_CLUSTER, Broken

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.asking import SWAPS, User
-from tests.cluster.helpers import Namespace, until
-from tests.cluster.workloads import program
+from harness.cluster.asking import SWAPS, User
+from harness.cluster.helpers import Namespace, until
+from harness.cluster.workloads import program
 from tests.stack.snapshot import STACKS
 
 pytestmark = [pytest.mark.timeout(300)]

@@ -9,10 +9,10 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.cluster.asking import why, why_as_viewer
-from tests.cluster.helpers import Namespace, Object, new, until
-from tests.cluster.policy import annotated, through_component
-from tests.cluster.workloads import OURS, PROBE, job, server, workload
+from harness.cluster.asking import why, why_as_viewer
+from harness.cluster.helpers import Namespace, Object, new, until
+from harness.cluster.policy import annotated, through_component
+from harness.cluster.workloads import OURS, PROBE, job, server, workload
 from tools.cluster.daemons import nodes
 
 pytestmark = [pytest.mark.timeout(400)]

@@ -19,8 +19,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.cluster.asking import REACTION_SECONDS, User
-from tests.cluster.helpers import Cluster, Namespace, Object, new, until
+from harness.cluster.asking import REACTION_SECONDS, User
+from harness.cluster.helpers import Cluster, Namespace, Object, new, until
 from tests.cluster.recorder import IS_RECORDING, record
 from tests.stack.snapshot import HOME
 from tests.stack.twins.cases import CASES, HEALTHY, Case

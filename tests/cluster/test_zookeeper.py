@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.cluster.helpers import (
+from harness.cluster.helpers import (
     EXAMPLES,
     Namespace,
     addresses_since,

@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 import yaml
 
+from harness.builders import annotated, service, verdicts, with_pod, workload
+from harness.deploy import Object, helm_template, with_component
+from harness.guides import blocks, guide
+from harness.process import call, need, need_cached
 from image.release import pack_deploy
 from service_precheck.core.project import IMAGE, VERSION
 from service_precheck.stack.model.api.injection import COMPONENT_GATE, CONTAINER, INJECT
-from tests.helpers.deploy import Object, helm_template, with_component
-from tests.helpers.guides import blocks, guide
-from tests.helpers.process import call, need, need_cached
-from tests.stack.builders import annotated, service, verdicts, with_pod, workload
 from tools.deploy import policy_file
 
 pytestmark = [pytest.mark.system, pytest.mark.smoke]

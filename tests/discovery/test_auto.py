@@ -10,18 +10,18 @@ from unittest.mock import patch
 
 import pytest
 
+from harness.attempts import ask_auto, ask_with
+from harness.fixtures import Enter
+from harness.http_servers import ScriptedHTTP, respond
+from harness.ports import free_port
+from harness.process import call, run
+from harness.sockets import Behaviour, Connection, Server, answer, close, hang, reset, say
+from harness.tls import TLS, Authority
 from service_precheck import Monitor, WaitTimeout, check, wait, wait_async
 from service_precheck.cli import gate
 from service_precheck.library import look, parsed
 from service_precheck.targets.building import guessed
 from service_precheck.targets.target import TIMEOUT
-from tests.helpers.attempts import ask_auto, ask_with
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.ports import free_port
-from tests.helpers.process import call, run
-from tests.helpers.sockets import Behaviour, Connection, Server, answer, close, hang, reset, say
-from tests.helpers.tls import TLS, Authority
 from tests.monitor.running import until
 from tests.protocols.mysql.scripted import error
 

@@ -5,11 +5,11 @@ import json
 
 import pytest
 
-from tests.helpers.attempts import ask_with
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.sockets import Server, answer, hang, say
-from tests.helpers.tls import TLS, Authority
+from harness.attempts import ask_with
+from harness.fixtures import Enter
+from harness.http_servers import ScriptedHTTP, respond
+from harness.sockets import Server, answer, hang, say
+from harness.tls import TLS, Authority
 
 PASSWORD = "hunter2"
 NEEDS_PASSWORD = b"-NOAUTH Authentication required.\r\n"

@@ -6,12 +6,12 @@ from pathlib import Path
 import pytest
 
 from bench.logins import FORMS, results
+from harness.process import call
 from service_precheck.core.errors import UsageError
 from service_precheck.engine.plan import expanded
 from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Node, leaves, may_start_without
 from service_precheck.targets.target import ON_TIMEOUT, TIMEOUT, Target
-from tests.helpers.process import call
 
 LOGIN = "DB_USER=app | DB_PASSWORD=pw | DB_NAME=shop"
 PG = f"DB_HOST=db | DB_PORT=5432 | {LOGIN}"

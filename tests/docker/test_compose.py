@@ -13,11 +13,11 @@ from pathlib import Path
 import pytest
 import yaml
 
+from harness.docker.engine import Engine, Result, running_engine
+from harness.guides import ROOT, blocks, commands, guide
+from harness.process import need_cached
 from image.variants import Variant
 from service_precheck.core.project import DEFAULT_IMAGE
-from tests.docker.engine import Engine, Result, running_engine
-from tests.helpers.guides import ROOT, blocks, commands, guide
-from tests.helpers.process import need_cached
 from tools.servers import chroot
 
 pytestmark = pytest.mark.timeout(300)

@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
+from harness.docker.engine import HERE, Engine, running_engine
+from harness.guides import ROOT
+from harness.netns import inside
+from harness.process import need
+from harness.registry import oci_registry
 from image import packages, release, wheels
 from image.variants import Variant
-from tests.docker.engine import HERE, Engine, running_engine
-from tests.helpers.guides import ROOT
-from tests.helpers.netns import inside
-from tests.helpers.process import need
-from tests.helpers.registry import oci_registry
 from tests.image.containers import Image
 from tools.servers import chroot
 

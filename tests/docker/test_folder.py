@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.docker.engine import Engine, Result, running_engine
+from harness.guides import blocks, commands, guide
+from harness.tls import Authority
 from image.variants import Variant
 from service_precheck.core.project import DEFAULT_IMAGE
-from tests.docker.engine import Engine, Result, running_engine
-from tests.helpers.guides import blocks, commands, guide
-from tests.helpers.tls import Authority
 from tests.image.containers import Image
 from tools.servers import chroot
 

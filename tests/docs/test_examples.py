@@ -14,16 +14,16 @@ from typing import Any
 import pytest
 import yaml
 
+from harness.fixtures import Enter
+from harness.names import ScriptedDNS
+from harness.netns import Etc, NetworkNamespace, resolv_conf
+from harness.process import PIP, Gate, run
 from service_precheck.cli import monitor
 from service_precheck.cli.gate import understand
 from service_precheck.cli.sources import Request
 from service_precheck.core.project import DEFAULT_IMAGE
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import ON_LOST
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.process import PIP, Gate, run
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples"
@@ -275,21 +275,21 @@ def test_gitlab_lint_job(stack: str, status: int, tmp_path: Path) -> None:
 
 # These modules use every file in a folder, without naming each.
 WHOLE_FOLDERS = {
-    "custom-scheme": "cli/test_custom_scheme.py",
-    "kubernetes/etcd": "cluster/test_etcd.py",
-    "kubernetes/migrations/app": "cluster/migrations/versions.py",
-    "kubernetes/migrations/chart": "cluster/migrations/deployers.py",
-    "manifests": "docs/test_guides.py",
+    "custom-scheme": "tests/cli/test_custom_scheme.py",
+    "kubernetes/etcd": "tests/cluster/test_etcd.py",
+    "kubernetes/migrations/app": "harness/cluster/migrations/versions.py",
+    "kubernetes/migrations/chart": "harness/cluster/migrations/deployers.py",
+    "manifests": "tests/docs/test_guides.py",
 }
 
 
 @pytest.mark.slow
 def test_every_example_has_a_test() -> None:
     """For each file in `examples/`, one module of the tests names both the file and its folder."""
-    tests = ROOT / "tests"
-    modules = {path: words_in(path) for path in tests.rglob("*.py")}
+    code = (*ROOT.glob("tests/**/*.py"), *ROOT.glob("harness/**/*.py"))
+    modules = {path: words_in(path) for path in code}
     for folder, module in WHOLE_FOLDERS.items():
-        assert Path(folder).name in modules[tests / module]
+        assert Path(folder).name in modules[ROOT / module]
     for path in EXAMPLES.rglob("*"):
         is_generated = "__pycache__" in path.parts or ".egg-info" in str(path)
         if not path.is_file() or is_generated or path.name == "README.md":

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 import yaml
 
+from harness.guides import DOCS, ROOT, blocks, guide
+from harness.process import CLI, run
 from service_precheck.cli.gate import understand
 from service_precheck.core.project import DEFAULT_IMAGE
-from tests.helpers.guides import DOCS, ROOT, blocks, guide
-from tests.helpers.process import CLI, run
 
 RUN = re.compile(r"<!-- run -->\n```console\n\$ precheck (.*?)\n(.*?)```", re.DOTALL)
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]

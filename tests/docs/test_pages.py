@@ -19,7 +19,7 @@ PAGES = [
     *ROOT.glob("*.md"),
     *(
         page
-        for name in ("contributing", "docs", "examples")
+        for name in ("contributing", "docs", "examples", "harness")
         for page in ROOT.glob(f"{name}/**/*.md")
     ),
 ]

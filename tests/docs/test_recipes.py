@@ -13,14 +13,15 @@ from pathlib import Path
 
 import pytest
 
+from harness.daemon import Daemon
+from harness.guides import ROOT
+from harness.ports import free_port
+from harness.process import need
 from service_precheck import check
-from tests.helpers.daemon import Daemon
-from tests.helpers.guides import ROOT
-from tests.helpers.ports import free_port
-from tests.helpers.process import need
 
 pytestmark = pytest.mark.system
 
+CODE = ("bench", "harness", "image", "src", "tests", "tools")
 STEP = re.compile(
     r"^ *<!-- (file|add to): (\S+)(?: before: (.+?))? -->\n *(`{3,})\w+\n(.*?)\n *\4$",
     re.MULTILINE | re.DOTALL,
@@ -29,17 +30,7 @@ STEP = re.compile(
 
 def follow(page: str, copy: Path) -> list[str]:
     """Copy the project, and make the edits that a page shows. Return the edited files."""
-    for name in (
-        "bench",
-        "contributing",
-        "deploy",
-        "docs",
-        "examples",
-        "src",
-        "tests",
-        "image",
-        "tools",
-    ):
+    for name in (*CODE, "contributing", "deploy", "docs", "examples"):
         shutil.copytree(ROOT / name, copy / name, ignore=shutil.ignore_patterns("__pycache__"))
     for pattern in ("*.md", "Makefile", "action.yml", "pyproject.toml"):
         for file in ROOT.glob(pattern):
@@ -90,7 +81,7 @@ def test_add_a_protocol(tmp_path: Path) -> None:
     """The new scheme passes its own tests and the shared tests, and appears in the index."""
     page = (ROOT / "contributing/protocols.md").read_text()
     check_style(tmp_path, follow(page, tmp_path))
-    (recording,) = re.findall(r"\$ \.venv/bin/python (-m tests\.helpers\.recording .*):11300", page)
+    (recording,) = re.findall(r"\$ \.venv/bin/python (-m harness\.recording .*):11300", page)
     port = free_port()
     words = ("-l", "127.0.0.1", "-p", str(port))
     with Daemon(need("beanstalkd", "beanstalkd"), *words) as server:

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 import yaml
 
+from harness.guides import DOCS
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError, suggestion
 from service_precheck.targets import grammar, schemes
 from service_precheck.targets.target import COMMON
-from tests.helpers.guides import DOCS
 from tools import scheme_tables
 
 TARGETS = DOCS / "reference/targets.md"

@@ -15,11 +15,11 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.support.expected_conditions import element_to_be_clickable
 from selenium.webdriver.support.wait import WebDriverWait
 
+from harness.browser import chromium, console
+from harness.daemon import Daemon
+from harness.guides import DOCS, ROOT
+from harness.ports import free_port
 from service_precheck import check
-from tests.helpers.browser import chromium, console
-from tests.helpers.daemon import Daemon
-from tests.helpers.guides import DOCS, ROOT
-from tests.helpers.ports import free_port
 from tools import site
 
 pytestmark = [

@@ -10,12 +10,12 @@ import pytest
 
 import service_precheck
 from bench import docs_tables as all_tables
+from harness.process import CLI, GATE, run
 from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, variable
 from service_precheck.cli import gate as cli
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
-from tests.helpers.process import CLI, GATE, run
 from tools import docs_tables, scheme_tables
 
 ROOT = Path(__file__).parents[2]

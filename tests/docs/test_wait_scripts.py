@@ -8,11 +8,11 @@ import shlex
 
 import pytest
 
+from harness.guides import ROOT
+from harness.process import GATE, run
+from harness.wait_scripts import LINES, PAGE, starting
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError, suggestion
-from tests.helpers.guides import ROOT
-from tests.helpers.process import GATE, run
-from tests.helpers.wait_scripts import LINES, PAGE, starting
 
 ROWS = [(line.old, line.new) for line in LINES]
 

@@ -8,6 +8,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from harness.attempts import Ask, verdict_on
+from harness.process import Gate
+from harness.sockets import Connection, Server
 from service_precheck import check
 from service_precheck.integrations.django.writes import noticing_writes
 from service_precheck.monitor import status_page
@@ -17,9 +20,6 @@ from service_precheck.report import results
 from service_precheck.system import clock
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
-from tests.helpers.attempts import Ask, verdict_on
-from tests.helpers.process import Gate
-from tests.helpers.sockets import Connection, Server
 
 CLEAR_TEXT = b"R\0\0\0\x08\0\0\0\x03"
 GSSAPI = b"R\0\0\0\x08\0\0\0\x07"

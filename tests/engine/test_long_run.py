@@ -9,15 +9,15 @@ from contextlib import ExitStack
 
 import pytest
 
+from harness.http_servers import ScriptedHTTP, respond
+from harness.names import ScriptedDNS
+from harness.process import SOURCE
+from harness.sockets import Server, hang
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import ExitStatus
 from tests.engine.simulated import DOWN, UP, Record, Simulation
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.process import SOURCE
-from tests.helpers.sockets import Server, hang
 
 DAY = 86_400.0
 

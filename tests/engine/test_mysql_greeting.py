@@ -12,11 +12,11 @@ from contextlib import ExitStack
 
 import pytest
 
+from harness.process import run
+from harness.sockets import Server, say
 from service_precheck.monitor.health import Health
 from service_precheck.monitor.watcher import Watcher
 from service_precheck.targets.grammar import parse_all
-from tests.helpers.process import run
-from tests.helpers.sockets import Server, say
 
 pytestmark = pytest.mark.slow
 

@@ -12,9 +12,9 @@ from collections.abc import Callable
 
 import pytest
 
+from harness.process import own_threads
 from service_precheck.engine.workers import Workers
 from service_precheck.system import threads
-from tests.helpers.process import own_threads
 
 pytestmark = pytest.mark.slow
 

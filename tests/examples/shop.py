@@ -19,10 +19,10 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Self
 
-from tests.helpers.netns import Etc, NetworkNamespace, Pod
-from tests.helpers.process import SOURCE, Gate, Wrapper
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
+from harness.netns import Etc, NetworkNamespace, Pod
+from harness.process import SOURCE, Gate, Wrapper
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "python"
 CACHE, DATABASE, QUEUE = "10.96.0.11", "127.0.0.1", "10.96.0.13"

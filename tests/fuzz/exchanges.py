@@ -7,11 +7,11 @@ import json
 
 import hpack
 
+from harness.memory import NEXT_REPLY
 from service_precheck.net import fields
 from service_precheck.net.dns import message
 from service_precheck.protocols.amqp import messages as amqp
 from service_precheck.protocols.mongodb import bson
-from tests.helpers.memory import NEXT_REPLY
 
 
 def page(status: str, body: object, *headers: str) -> bytes:

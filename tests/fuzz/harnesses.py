@@ -15,6 +15,12 @@ from dataclasses import dataclass
 from random import Random
 from unittest import mock
 
+from harness.facts import protocol_of
+from harness.memory import CLOSE, HANG, NEXT_CONNECTION, NEXT_REPLY, ask_in_memory, script_of
+from harness.mutation import mutate
+from harness.process import DEFECT
+from harness.recording import all_recordings, at
+from harness.tls import Authority
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
@@ -35,12 +41,6 @@ from service_precheck.targets.values import read_duration, write_duration
 from tests.fuzz import readers
 from tests.fuzz.exchanges import ANSWERS, ERRORS, EXCHANGES, KUBECONFIGS
 from tests.fuzz.trees import change_text, change_tree, seed
-from tests.helpers.facts import protocol_of
-from tests.helpers.memory import CLOSE, HANG, NEXT_CONNECTION, NEXT_REPLY, ask_in_memory, script_of
-from tests.helpers.mutation import mutate
-from tests.helpers.process import DEFECT
-from tests.helpers.recording import all_recordings, at
-from tests.helpers.tls import Authority
 
 
 @dataclass(frozen=True)

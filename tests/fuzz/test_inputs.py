@@ -12,13 +12,13 @@ from random import Random
 
 import pytest
 
+from harness.facts import MutatedReply
+from harness.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
+from harness.recording import Recording, all_recordings
 from service_precheck.core.verdict import Verdict
 from service_precheck.stack.shell.suggestions import suggest
 from tests.fuzz import readers
 from tests.fuzz.harnesses import ANNOTATIONS, HARNESSES, PARSERS, SETTINGS
-from tests.helpers.facts import MutatedReply
-from tests.helpers.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
-from tests.helpers.recording import Recording, all_recordings
 
 # These tests never wait, but they take long on a busy machine.
 pytestmark = pytest.mark.timeout(300)

@@ -13,12 +13,12 @@ from collections.abc import Iterable, Iterator
 
 import pytest
 
+from harness.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 from service_precheck.net import fields
 from service_precheck.protocols.kafka import messages as kafka
 from service_precheck.protocols.mysql.client import MAX_COLUMNS
 from tests.fuzz.exchanges import page
 from tests.fuzz.harnesses import HARNESSES
-from tests.helpers.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ from typing import Any
 
 import yaml
 
+from harness.mutation import mutate
 from service_precheck.stack.inputs.documents import InvalidYaml, load
-from tests.helpers.mutation import mutate
 
 _HEADER = re.compile(rb"(?m)^==> ((?:\.?\w[\w.-]*/){0,5}\.?\w[\w.-]*) <==\n")
 _TEXTS = (

@@ -25,13 +25,13 @@ import tarfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
-from tests.helpers.process import Gate, need, need_root
+from harness.process import Gate, need, need_root
 from tools import cgroups
 
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.helpers.netns import NetworkNamespace
+    from harness.netns import NetworkNamespace
 
 Json = dict[str, Any]
 # The memory limits that the documentation recommends: for names and ports, and for everything else.

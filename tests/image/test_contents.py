@@ -20,10 +20,10 @@ from elftools.elf.elffile import ELFFile
 from spdx_tools.spdx.parser.parse_anything import parse_file
 from spdx_tools.spdx.validation.document_validator import validate_full_spdx_document
 
+from harness.process import need
 from image.packages import CACHE, Archive
 from image.root import IMPLICIT_LIBRARIES
 from image.variants import Variant
-from tests.helpers.process import need
 from tests.image.containers import Image, Json
 
 ROOT = Path(__file__).parents[2]

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers import aws, brokers, clickhouse
-from tests.helpers.fixtures import Enter
-from tests.helpers.process import Finished
-from tests.helpers.sockets import Server
-from tests.helpers.tls import Authority
+from harness import aws, brokers, clickhouse
+from harness.fixtures import Enter
+from harness.process import Finished
+from harness.sockets import Server
+from harness.tls import Authority
 from tests.image.containers import FULL_LIMIT_BYTES, LIMIT_BYTES, Container, Image
 from tests.protocols.sql.scripted import refuse_login, refuse_service
 

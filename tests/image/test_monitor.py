@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import HOLD, Answer, ScriptedHTTP, respond
-from tests.helpers.netns import NetworkNamespace
+from harness.fixtures import Enter
+from harness.http_servers import HOLD, Answer, ScriptedHTTP, respond
+from harness.netns import NetworkNamespace
 from tests.image.containers import LIMIT_BYTES, Container, Image
 
 pytestmark = pytest.mark.timeout(300)

@@ -15,10 +15,10 @@ from typing import Any
 import pytest
 import yaml
 
+from harness.process import need, need_cached
+from harness.registry import LOGIN, oci_registry
 from image.packages import Failed
 from image.release import moving_tags, publish
-from tests.helpers.process import need, need_cached
-from tests.helpers.registry import LOGIN, oci_registry
 
 pytestmark = pytest.mark.timeout(300)
 

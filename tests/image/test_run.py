@@ -13,12 +13,12 @@ from pathlib import Path
 
 import pytest
 
+from harness.http_servers import ScriptedHTTP, respond
+from harness.names import ScriptedDNS
+from harness.netns import NetworkNamespace, resolv_conf
+from harness.tls import TLS, Authority
 from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.core.project import REPOSITORY
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.netns import NetworkNamespace, resolv_conf
-from tests.helpers.tls import TLS, Authority
 from tests.image.containers import LIMIT_BYTES, SMALL_LIMIT_BYTES, Container, Image
 
 pytestmark = pytest.mark.timeout(300)

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.netns import NetworkNamespace
-from tests.helpers.ports import free_port
-from tests.helpers.tls import Authority
+from harness.netns import NetworkNamespace
+from harness.ports import free_port
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
+from harness.tls import Authority
 from tests.image.containers import LIMIT_BYTES, Container, Image
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
 
 PASSWORD = "geheim-of-the-image"
 PROVEN = "takes writes ("

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.daemon import Daemon
-from tests.helpers.process import need, need_root
-from tests.helpers.registry import oci_registry
+from harness.daemon import Daemon
+from harness.process import need, need_root
+from harness.registry import oci_registry
 from tests.image.containers import Json
 
 pytestmark = pytest.mark.timeout(300)

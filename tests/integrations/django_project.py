@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from tests.helpers.process import SOURCE, Finished, Gate
+from harness.process import SOURCE, Finished, Gate
 
 SETTINGS = """
 import pymysql

@@ -11,14 +11,14 @@ from pathlib import Path
 import pytest
 import yaml
 
+from harness.action import ACTION, ROOT, Runner
+from harness.builders import workload
+from harness.deploy import helm_template
+from harness.fixtures import Enter
+from harness.http_servers import ScriptedHTTP, respond
+from harness.process import need, need_cached
+from harness.sockets import Server, hang
 from service_precheck.core.project import REPOSITORY
-from tests.helpers.action import ACTION, ROOT, Runner
-from tests.helpers.deploy import helm_template
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.process import need, need_cached
-from tests.helpers.sockets import Server, hang
-from tests.stack.builders import workload
 
 pytestmark = pytest.mark.timeout(300)
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.sockets import Server, hang
+from harness.sockets import Server, hang
 from tests.integrations.django_project import DjangoProject
 from tests.monitor.running import until
 

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.lateness import as_if_punctual
-from tests.helpers.sockets import Server, hang, say
+from harness.fixtures import Enter
+from harness.http_servers import ScriptedHTTP, respond
+from harness.lateness import as_if_punctual
+from harness.sockets import Server, hang, say
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ The fixture `outside` checks that text from outside enters messages only through
 
 from __future__ import annotations
 
-from tests.helpers.outside import outside
+from harness.outside import outside
 from tests.kubernetes.scripted import _fresh, api, config, tls_api
 
 __all__ = ["_fresh", "api", "config", "outside", "tls_api"]

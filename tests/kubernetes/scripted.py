@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.tls import Authority
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import discovery, exec_credentials
 from service_precheck.net.attempt import Attempt, Shared
@@ -21,7 +22,6 @@ from service_precheck.protocols.kube import probe
 from service_precheck.system import clock
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
-from tests.helpers.tls import Authority
 from tests.kubernetes.objects import Object
 
 # The status, body and headers of a server's reply.

@@ -8,14 +8,14 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.sockets import Server, answer, close, hang
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import client, list_reader
 from service_precheck.kubernetes.access import Access
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from tests.helpers.attempts import Ask
-from tests.helpers.sockets import Server, answer, close, hang
 from tests.kubernetes.scripted import (
     ApiServer,
     Reply,

@@ -10,13 +10,13 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.process import Gate
 from service_precheck import Monitor
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes.kinds import Kind
 from service_precheck.kubernetes.readiness_overrides import KINDS
 from service_precheck.kubernetes.rules import judge
-from tests.helpers.attempts import Ask
-from tests.helpers.process import Gate
 from tests.kubernetes.api_groups import in_versions, served
 from tests.kubernetes.objects import READY, Object, condition
 from tests.kubernetes.scripted import ApiServer, event, listed, named

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
 from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import client, discovery
 from service_precheck.kubernetes.access import Access
 from service_precheck.net.attempt import Attempt, Shared
-from tests.helpers.attempts import Ask
 from tests.kubernetes.api_groups import in_versions, served
 from tests.kubernetes.objects import Object
 from tests.kubernetes.scripted import ApiServer, listed, named, ok, status, watching

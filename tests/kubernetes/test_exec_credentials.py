@@ -16,13 +16,13 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.process import CLI, Gate
+from harness.sockets import Server, say
+from harness.tls import Authority
 from service_precheck import library
 from service_precheck.kubernetes import exec_credentials
 from service_precheck.system import cleanup
-from tests.helpers.attempts import Ask
-from tests.helpers.process import CLI, Gate
-from tests.helpers.sockets import Server, say
-from tests.helpers.tls import Authority
 from tests.kubernetes.objects import Object
 from tests.kubernetes.scripted import (
     ApiServer,

@@ -15,12 +15,12 @@ import yaml
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.tls import Authority
 from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import locate
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from tests.helpers.attempts import Ask
-from tests.helpers.tls import Authority
 from tests.kubernetes.objects import Object
 from tests.kubernetes.scripted import (
     ApiServer,

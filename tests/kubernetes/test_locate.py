@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.process import Gate, need_root
+from harness.tls import Authority
 from service_precheck.kubernetes import locate
-from tests.helpers.attempts import Ask
-from tests.helpers.process import Gate, need_root
-from tests.helpers.tls import Authority
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed, named
 
 

@@ -6,9 +6,9 @@ import os
 import subprocess
 import sys
 
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
 from tools.servers.wine import FOLDER
 
 

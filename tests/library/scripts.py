@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 
-from tests.helpers.process import SOURCE
+from harness.process import SOURCE
 
 
 def run_python(code: str) -> subprocess.CompletedProcess[str]:

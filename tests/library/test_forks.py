@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from tests.helpers.process import SOURCE, run
+from harness.process import SOURCE, run
 
 pytestmark = pytest.mark.slow
 

@@ -20,6 +20,8 @@ from urllib.parse import urlsplit
 import pytest
 
 import service_precheck
+from harness.process import SOURCE, own_threads
+from harness.sockets import Full, Server, hang
 from service_precheck import (
     DependencyError,
     DependencyFailed,
@@ -36,15 +38,13 @@ from service_precheck.system import threads
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Form, Scheme
-from tests.helpers.process import SOURCE, own_threads
-from tests.helpers.sockets import Full, Server, hang
 from tests.library.scripts import run_python
 
 if TYPE_CHECKING:
+    from harness.fixtures import Enter
     from service_precheck.engine.state import State
     from service_precheck.net.attempt import Attempt
     from service_precheck.targets.target import Target
-    from tests.helpers.fixtures import Enter
 
 LIMIT = 30.0
 

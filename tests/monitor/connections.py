@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterator
 
 import h11
 
+from harness.ports import free_port
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.server import EndpointServer
-from tests.helpers.ports import free_port
 from tests.report import states
 
 GOOD = Health((Dependency(states.leaf("db"), Condition.UP),), was_ready=True)

@@ -24,7 +24,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.process import need
+from harness.process import need
 
 pytestmark = pytest.mark.system
 

@@ -13,14 +13,14 @@ from contextlib import closing, contextmanager
 
 import pytest
 
+from harness.ports import free_port
+from harness.process import SOURCE, own_threads
 from service_precheck import Monitor, UsageError
 from service_precheck.core.causes import Cause
 from service_precheck.monitor import checks
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.health import Condition
 from service_precheck.plugin import blocked
-from tests.helpers.ports import free_port
-from tests.helpers.process import SOURCE, own_threads
 from tests.monitor.running import Running, until
 
 pytestmark = pytest.mark.usefixtures("no_expiry")

@@ -10,9 +10,9 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.helpers.ports import free_port
-from tests.helpers.process import CLI, Gate
-from tests.helpers.sockets import Server, hang
+from harness.ports import free_port
+from harness.process import CLI, Gate
+from harness.sockets import Server, hang
 from tests.monitor.running import until
 from tests.process.observing import sleeps
 

@@ -20,16 +20,16 @@ from prometheus_client import CollectorRegistry
 from prometheus_client.openmetrics.parser import text_string_to_metric_families as openmetrics
 from prometheus_client.parser import text_string_to_metric_families as text_format
 
+from harness.netns import Etc, NetworkNamespace, Pod, resolv_conf
+from harness.ports import free_port
+from harness.process import CLI, SOURCE, Gate, Wrapper
+from harness.sockets import Server, hang, say
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import State
 from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.metrics import HealthCollector
-from tests.helpers.netns import Etc, NetworkNamespace, Pod, resolv_conf
-from tests.helpers.ports import free_port
-from tests.helpers.process import CLI, SOURCE, Gate, Wrapper
-from tests.helpers.sockets import Server, hang, say
 from tests.monitor.connections import (
     MAX_REPLY_SECONDS,
     connect,

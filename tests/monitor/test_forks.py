@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.ports import free_port
-from tests.helpers.process import SOURCE, run
+from harness.ports import free_port
+from harness.process import SOURCE, run
 
 pytestmark = pytest.mark.slow
 

@@ -16,9 +16,9 @@ from fastapi.middleware.trustedhost import TrustedHostMiddleware
 from fastapi.testclient import TestClient
 from flask import Flask
 
+from harness.ports import free_port
+from harness.process import SOURCE
 from service_precheck import Monitor
-from tests.helpers.ports import free_port
-from tests.helpers.process import SOURCE
 
 pytestmark = pytest.mark.slow
 

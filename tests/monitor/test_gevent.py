@@ -7,9 +7,9 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.helpers.ports import free_port
-from tests.helpers.process import SOURCE, Gate
-from tests.helpers.sockets import Server
+from harness.ports import free_port
+from harness.process import SOURCE, Gate
+from harness.sockets import Server
 
 pytestmark = pytest.mark.slow
 

@@ -17,12 +17,12 @@ from urllib.request import urlopen
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.ports import free_port
+from harness.sockets import Server as Occupant
+from harness.sockets import answer
 from service_precheck import Monitor, UsageError, WaitTimeout
 from service_precheck.monitor.runner import running
-from tests.helpers.fixtures import Enter
-from tests.helpers.ports import free_port
-from tests.helpers.sockets import Server as Occupant
-from tests.helpers.sockets import answer
 from tests.monitor.running import until
 
 pytestmark = pytest.mark.usefixtures("no_expiry")

@@ -13,13 +13,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import Request, ScriptedHTTP, respond
-from tests.helpers.netns import Pod
-from tests.helpers.ports import free_port
-from tests.helpers.process import CLI, SOURCE, Gate, run
-from tests.helpers.sockets import Server
-from tests.monitor.replicas import Replica, ready_all_the_time
+from harness.fixtures import Enter
+from harness.http_servers import Request, ScriptedHTTP, respond
+from harness.monitor.replicas import Replica, ready_all_the_time
+from harness.netns import Pod
+from harness.ports import free_port
+from harness.process import CLI, SOURCE, Gate, run
+from harness.sockets import Server
 
 pytestmark = pytest.mark.system
 

@@ -17,12 +17,12 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.helpers.daemon import Daemon
-from tests.helpers.fixtures import Enter
-from tests.helpers.netns import Pod
-from tests.helpers.ports import free_port
-from tests.helpers.process import SOURCE, Gate, need
-from tests.helpers.sockets import Server, hang
+from harness.daemon import Daemon
+from harness.fixtures import Enter
+from harness.netns import Pod
+from harness.ports import free_port
+from harness.process import SOURCE, Gate, need
+from harness.sockets import Server, hang
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "monitoring"
 DASHBOARD: dict[str, Any] = json.loads((EXAMPLES / "dashboard.json").read_text())

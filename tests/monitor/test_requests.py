@@ -20,13 +20,13 @@ import pytest
 from fastapi import FastAPI, Request, Response
 from fastapi.responses import StreamingResponse
 
+from harness.fixtures import Enter
+from harness.monitor.replicas import Replica
+from harness.ports import free_port
 from service_precheck import CallLimits, Monitor
 from service_precheck.monitor.endpoints import reply_for
 from service_precheck.monitor.headline import headline
 from service_precheck.monitor.requests import is_probe
-from tests.helpers.fixtures import Enter
-from tests.helpers.ports import free_port
-from tests.monitor.replicas import Replica
 from tests.monitor.replies import VALIDATOR, call
 from tests.monitor.running import until
 

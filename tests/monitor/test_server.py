@@ -15,12 +15,12 @@ import time
 import h11
 import pytest
 
+from harness.ports import free_port
+from harness.process import SOURCE, Gate
+from harness.sockets import Server as Occupant
 from service_precheck.monitor import server
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.server import MAX_CLIENTS, SPARE_DESCRIPTORS, EndpointServer
-from tests.helpers.ports import free_port
-from tests.helpers.process import SOURCE, Gate
-from tests.helpers.sockets import Server as Occupant
 from tests.monitor.connections import (
     MAX_REPLY_SECONDS,
     connect,

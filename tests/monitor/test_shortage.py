@@ -10,11 +10,11 @@ from unittest.mock import Mock
 
 import pytest
 
+from harness.http_servers import ScriptedHTTP
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.health import Condition
 from service_precheck.net import sockets
 from service_precheck.system import threads
-from tests.helpers.http_servers import ScriptedHTTP
 from tests.monitor.running import Running, until
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_expiry")]

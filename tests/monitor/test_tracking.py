@@ -17,6 +17,9 @@ from typing import Any
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.ports import free_port
+from harness.process import SOURCE, Gate
 from service_precheck import CallLimits, Event, Monitor, UsageError
 from service_precheck.catalogue.faults import is_callers_fault
 from service_precheck.monitor.calls import Result
@@ -24,9 +27,6 @@ from service_precheck.monitor.endpoints import LARGE_PATHS, reply_for
 from service_precheck.monitor.health import Dependency
 from service_precheck.monitor.tracking import classify
 from service_precheck.monitor.worker import LOCK
-from tests.helpers.fixtures import Enter
-from tests.helpers.ports import free_port
-from tests.helpers.process import SOURCE, Gate
 from tests.monitor.replies import VALIDATOR, fetch
 from tests.monitor.running import until
 

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.sockets import Server, hang
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine import prober
@@ -29,7 +30,6 @@ from service_precheck.targets.target import Form, Scheme
 from tests.engine.simulated import DOWN as REFUSED
 from tests.engine.simulated import UP as ACCEPTED
 from tests.engine.simulated import Simulation
-from tests.helpers.sockets import Server, hang
 from tests.monitor.running import Running, until
 
 HOUR = 3600.0

@@ -9,8 +9,8 @@ from urllib.request import urlopen
 
 import pytest
 
+from harness.webservers import Asgi, Message
 from service_precheck import Monitor
-from tests.helpers.webservers import Asgi, Message
 from tests.monitor.replies import call
 
 Receive = Callable[[], Awaitable[Message]]

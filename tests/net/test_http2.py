@@ -17,6 +17,7 @@ from h2.settings import SettingCodes
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.sockets import Behaviour, Server, close, hang, reset, say
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
@@ -24,7 +25,6 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.connect import connect
 from service_precheck.net.http2 import Connection, Response
 from service_precheck.system import clock
-from tests.helpers.sockets import Behaviour, Server, close, hang, reset, say
 from tests.net.scripted_stream import Scripted as ScriptedStream
 from tests.protocols.grpc.scripted import Scripted, Session, frame, only, raw, reply, silence
 

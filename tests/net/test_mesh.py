@@ -13,16 +13,16 @@ from typing import NoReturn
 
 import pytest
 
+from harness.attempts import probe
+from harness.mesh import EXCLUDED, PORT6, SERVER, SERVER6, SILENT, Mesh
+from harness.netns import PORT, RESET
+from harness.ports import free_port
+from harness.process import run
+from harness.sockets import Connection, Server, hang, say
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import sockets
 from service_precheck.net.attempt import Shared
 from service_precheck.net.mesh import TcpCounters, tcp_counters
-from tests.helpers.attempts import probe
-from tests.helpers.mesh import EXCLUDED, PORT6, SERVER, SERVER6, SILENT, Mesh
-from tests.helpers.netns import PORT, RESET
-from tests.helpers.ports import free_port
-from tests.helpers.process import run
-from tests.helpers.sockets import Connection, Server, hang, say
 
 # A proxy that accepts every connection keeps it open for this long before it counts.
 SETTLE = 2.0

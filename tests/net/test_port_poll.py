@@ -8,17 +8,17 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.http_servers import ScriptedHTTP, respond
+from harness.mesh import SERVER, Mesh
+from harness.names import ScriptedDNS
+from harness.netns import PORT, Etc, resolv_conf
+from harness.process import Gate, own_threads
+from harness.sockets import Server, close, hang
 from service_precheck import WaitTimeout, wait
 from service_precheck.engine import schedule
 from service_precheck.net import port_poll, sockets
 from service_precheck.net.attempt import Attempt
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.mesh import SERVER, Mesh
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.netns import PORT, Etc, resolv_conf
-from tests.helpers.process import Gate, own_threads
-from tests.helpers.sockets import Server, close, hang
 from tests.monitor.running import until
 
 pytestmark = pytest.mark.slow

@@ -17,18 +17,9 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import NotReady
-from service_precheck.core.verdict import Verdict
-from service_precheck.net import sockets, tls
-from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.net.connect import connect as connect_tcp
-from service_precheck.net.connect import connect_any, connect_unix
-from service_precheck.net.stream import CHUNK_BYTES, MAX_BUFFERED_BYTES, Stream
-from service_precheck.net.tls_settings import Settings
-from service_precheck.system import clock
-from tests.helpers.fixtures import Enter
-from tests.helpers.netns import NetworkNamespace
-from tests.helpers.sockets import (
+from harness.fixtures import Enter
+from harness.netns import NetworkNamespace
+from harness.sockets import (
     Connection,
     Full,
     Server,
@@ -41,7 +32,16 @@ from tests.helpers.sockets import (
     say,
     trickle,
 )
-from tests.helpers.tls import TLS, Authority
+from harness.tls import TLS, Authority
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
+from service_precheck.net import sockets, tls
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.connect import connect as connect_tcp
+from service_precheck.net.connect import connect_any, connect_unix
+from service_precheck.net.stream import CHUNK_BYTES, MAX_BUFFERED_BYTES, Stream
+from service_precheck.net.tls_settings import Settings
+from service_precheck.system import clock
 
 Connect = Callable[..., Stream]
 

@@ -11,16 +11,16 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import probe
+from harness.fixtures import Enter
+from harness.http_servers import ScriptedHTTP, respond
+from harness.sockets import Server, echo
+from harness.tls import TLS, Authority
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 from service_precheck.net.tls import Contexts
 from service_precheck.net.tls_settings import Settings
-from tests.helpers.attempts import probe
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.sockets import Server, echo
-from tests.helpers.tls import TLS, Authority
 
 
 @pytest.mark.slow

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from harness.cluster.helpers import Cluster
+from harness.operator.postgres import Postgres, install_operator, with_volumes
 from tests.cluster.conftest import cluster, pytest_runtest_makereport, pytest_sessionfinish
-from tests.cluster.helpers import Cluster
-from tests.operator.postgres import Postgres, install_operator, with_volumes
 from tools.cluster import cloudnative_pg
 
 __all__ = ["cluster", "pytest_runtest_makereport", "pytest_sessionfinish"]

@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.policy import installed
-from tests.operator.postgres import Postgres
-from tests.operator.stories import ANNOTATION, NO_GATE, Outcomes, Stories, miniflux
+from harness.cluster.policy import installed
+from harness.operator.postgres import Postgres
+from harness.operator.stories import ANNOTATION, NO_GATE, Outcomes, Stories, miniflux
 from tools.cluster.settings import kubeconfig
 
 pytestmark = pytest.mark.timeout(1500)

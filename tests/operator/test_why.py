@@ -10,10 +10,10 @@ import time
 
 import pytest
 
-from tests.cluster.asking import REACTION_SECONDS, User
-from tests.cluster.helpers import until
+from harness.cluster.asking import REACTION_SECONDS, User
+from harness.cluster.helpers import until
+from harness.operator.postgres import TIMEOUT_SECONDS, Postgres
 from tests.cluster.recorder import IS_RECORDING, record
-from tests.operator.postgres import TIMEOUT_SECONDS, Postgres
 from tests.stack.snapshot import Json
 from tests.stack.twins.cases import FAILED_DATABASE, FENCED, Case
 from tools.cluster.settings import kubeconfig

@@ -12,10 +12,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.stack.model.api.injection import COMPONENT_GATE
-from service_precheck.stack.model.start.orders import ARGO_HOOK, WAVE
-from tests.cluster.helpers import Cluster, Namespace, Object, gate_result, new, until
-from tests.cluster.policy import (
+from harness.cluster.helpers import Cluster, Namespace, Object, gate_result, new, until
+from harness.cluster.policy import (
     ABSENT_IMAGE,
     GATE_IMAGE,
     IMAGE_CHECK,
@@ -28,9 +26,11 @@ from tests.cluster.policy import (
     wait_for_policy,
     why,
 )
-from tests.cluster.workloads import job, server, workload
-from tests.helpers.deploy import image_fields
-from tests.helpers.guides import commands, guide
+from harness.cluster.workloads import job, server, workload
+from harness.deploy import image_fields
+from harness.guides import commands, guide
+from service_precheck.stack.model.api.injection import COMPONENT_GATE
+from service_precheck.stack.model.start.orders import ARGO_HOOK, WAVE
 from tools.cluster import argo_cd
 from tools.deploy import DEPLOY
 

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.helpers import ROOT, Namespace
-from tests.cluster.policy import GATE_IMAGE, wait_for_policy
-from tests.helpers.guides import commands, guide, section
+from harness.cluster.helpers import ROOT, Namespace
+from harness.cluster.policy import GATE_IMAGE, wait_for_policy
+from harness.guides import commands, guide, section
 from tools.cluster.settings import BIN, kubeconfig
 from tools.deploy import DEPLOY
 from tools.servers.conda import HELM_4

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from tests.helpers.process import GATE, Gate, run
+from harness.process import GATE, Gate, run
 
 # On a busy machine, the gate may take this many seconds to end.
 SOON = 5.0

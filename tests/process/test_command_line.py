@@ -13,6 +13,9 @@ from pathlib import Path
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.process import CLI, PATIENT_GATE, SOURCE, Finished, Gate, run
+from harness.sockets import Server, hang, say
 from service_precheck.arguments import GATE_OPTIONS, variable
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError
@@ -20,9 +23,6 @@ from service_precheck.core.project import VERSION
 from service_precheck.targets.advice.foreign_syntax import _FOREIGN_OPTIONS
 from service_precheck.targets.target import AnyOption
 from service_precheck.targets.values import FLAG
-from tests.helpers.fixtures import Enter
-from tests.helpers.process import CLI, PATIENT_GATE, SOURCE, Finished, Gate, run
-from tests.helpers.sockets import Server, hang, say
 
 READY = "localhost"
 

@@ -14,10 +14,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.limits import PID1
-from tests.helpers.process import CLI, GATE, PIP, Gate, run
-from tests.helpers.sockets import Server, hang
-from tests.helpers.tls import TLS, Authority
+from harness.limits import PID1
+from harness.process import CLI, GATE, PIP, Gate, run
+from harness.sockets import Server, hang
+from harness.tls import TLS, Authority
 
 pytestmark = pytest.mark.slow
 

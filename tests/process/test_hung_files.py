@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.netns import HUNG
-from tests.helpers.process import CLI, Gate, run
-from tests.helpers.sockets import Server, hang
+from harness.http_servers import ScriptedHTTP, respond
+from harness.netns import HUNG
+from harness.process import CLI, Gate, run
+from harness.sockets import Server, hang
 
 pytestmark = pytest.mark.system
 

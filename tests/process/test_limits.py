@@ -18,14 +18,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.lateness import as_if_punctual
-from tests.helpers.limits import PID1, Cgroup
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.process import GATE, SOURCE, Gate, Wrapper, need_root, run
-from tests.helpers.sockets import Connection, Full, Server, hang
-from tests.helpers.tls import TLS, Authority
+from harness.http_servers import ScriptedHTTP, respond
+from harness.lateness import as_if_punctual
+from harness.limits import PID1, Cgroup
+from harness.names import ScriptedDNS
+from harness.netns import Etc, NetworkNamespace, resolv_conf
+from harness.process import GATE, SOURCE, Gate, Wrapper, need_root, run
+from harness.sockets import Connection, Full, Server, hang
+from harness.tls import TLS, Authority
 from tests.monitor.running import until
 
 pytestmark = pytest.mark.slow

@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from tests.helpers.process import run
+from harness.process import run
 
 pytestmark = pytest.mark.slow
 

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.fixtures import Enter
-from tests.helpers.limits import Cgroup
-from tests.helpers.process import Finished, run
-from tests.helpers.sockets import Server, answer
-from tests.helpers.tls import Authority
-from tests.helpers.webservers import Nginx
+from harness.fixtures import Enter
+from harness.limits import Cgroup
+from harness.process import Finished, run
+from harness.sockets import Server, answer
+from harness.tls import Authority
+from harness.webservers import Nginx
 from tests.kubernetes.objects import READY_OBJECTS, Object
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed
 

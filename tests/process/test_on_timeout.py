@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import service_precheck
-from tests.helpers.process import CLI, run
+from harness.process import CLI, run
 from tests.report.reading import events
 
 pytestmark = pytest.mark.slow

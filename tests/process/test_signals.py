@@ -22,14 +22,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.limits import PID1
-from tests.helpers.names import Reply, ScriptedDNS
-from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.process import Gate, Wrapper, run
-from tests.helpers.recording import all_recordings, play
-from tests.helpers.sockets import Connection, Full, Server, hang
-from tests.helpers.suspending import count_hanging_gates, suspend_a_monitor
-from tests.helpers.tls import Authority
+from harness.limits import PID1
+from harness.names import Reply, ScriptedDNS
+from harness.netns import Etc, NetworkNamespace, resolv_conf
+from harness.process import Gate, Wrapper, run
+from harness.recording import all_recordings, play
+from harness.sockets import Connection, Full, Server, hang
+from harness.suspending import count_hanging_gates, suspend_a_monitor
+from harness.tls import Authority
 from tests.process.observing import SOON
 
 pytestmark = pytest.mark.slow

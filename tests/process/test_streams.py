@@ -14,13 +14,13 @@ from pathlib import Path
 
 import pytest
 
+from harness.lateness import as_if_punctual
+from harness.process import GATE, Gate, run
+from harness.sockets import Server, hang
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.report.termination import MAX_LOG_BYTES, UPDATE_SECONDS, TerminationLog
 from tests.engine.simulated import DOWN, UP, Simulation
-from tests.helpers.lateness import as_if_punctual
-from tests.helpers.process import GATE, Gate, run
-from tests.helpers.sockets import Server, hang
 
 pytestmark = pytest.mark.slow
 

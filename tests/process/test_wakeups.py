@@ -12,11 +12,11 @@ from typing import Any, cast
 
 import pytest
 
+from harness.process import Gate
+from harness.sockets import Server, hang
 from service_precheck.report.jsonlines import JsonLines
 from service_precheck.report.plain import Plain
 from service_precheck.system import signals
-from tests.helpers.process import Gate
-from tests.helpers.sockets import Server, hang
 from tests.process.observing import SOON, sleeps
 from tests.report import states
 

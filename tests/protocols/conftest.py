@@ -2,6 +2,6 @@
 
 from __future__ import annotations
 
-from tests.helpers.outside import outside
+from harness.outside import outside
 
 __all__ = ["outside"]

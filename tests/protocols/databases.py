@@ -16,11 +16,11 @@ import pytest
 import sqlalchemy
 from sqlalchemy.ext.asyncio import create_async_engine
 
+from harness.attempts import Ask
+from harness.process import need
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask
-from tests.helpers.process import need
 from tools.servers import maven
 
 PASSWORD = "kettle of+fish"

@@ -5,8 +5,8 @@ import socket
 import ssl
 from contextlib import suppress
 
-from tests.helpers.sockets import Connection, Server
-from tests.helpers.tls import TLS
+from harness.sockets import Connection, Server
+from harness.tls import TLS
 from tests.protocols.mysql.scripted import error, greeting, packet
 
 PASSWORD = "kettle-of-fish"

@@ -10,17 +10,17 @@ from pathlib import Path
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.http_servers import Proxy, ScriptedHTTP, redirect, respond
+from harness.names import Reply, ScriptedDNS
+from harness.netns import Etc, NetworkNamespace, resolv_conf
+from harness.ports import free_port
+from harness.process import run
+from harness.sockets import Server, hang
+from harness.tls import TLS, Authority
 from service_precheck.engine.state import ExitStatus
 from service_precheck.targets import schemes
 from service_precheck.targets.target import Target
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import Proxy, ScriptedHTTP, redirect, respond
-from tests.helpers.names import Reply, ScriptedDNS
-from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.ports import free_port
-from tests.helpers.process import run
-from tests.helpers.sockets import Server, hang
-from tests.helpers.tls import TLS, Authority
 from tests.protocols.absence import is_gone
 
 

@@ -6,6 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from harness.errors import reports
+from harness.fixtures import Enter
+from harness.names import Reply, ScriptedDNS
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt, Shared
@@ -13,9 +16,6 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.system import clock
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.errors import reports
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import Reply, ScriptedDNS
 from tests.net.dns.simulated import Set
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local", "corp.example")

@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.errors import reports
 from service_precheck.core.errors import UsageError
 from service_precheck.system import cleanup, signals, supervisor, threads
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
 from tests.protocols.commands import alive, command, python, shell, wait_until
 
 

@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.process import GATE, need_root, run
+from harness.sockets import Server, say
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.process import GATE, need_root, run
-from tests.helpers.sockets import Server, say
 
 
 def test_any_existing_path_is_ready(tmp_path: Path, ask: Ask) -> None:

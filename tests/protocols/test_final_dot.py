@@ -9,17 +9,17 @@ from h2.config import H2Configuration
 from h2.connection import H2Connection
 from h2.events import RequestReceived
 
+from harness.attempts import probe
+from harness.facts import protocol_of
+from harness.http_servers import ScriptedHTTP, redirect, respond
+from harness.names import ScriptedDNS
+from harness.recording import all_recordings
+from harness.sockets import Connection, Server
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import Group
-from tests.helpers.attempts import probe
-from tests.helpers.facts import protocol_of
-from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.recording import all_recordings
-from tests.helpers.sockets import Connection, Server
 from tests.net.dns.simulated import Set
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")

@@ -17,6 +17,12 @@ from random import Random
 
 import pytest
 
+from harness.attempts import Ask
+from harness.facts import MutatedReply, folder_of, protocol_of
+from harness.mutation import mutate
+from harness.recording import all_recordings, at, play, replay, shown, steady_random
+from harness.sockets import Behaviour, Connection, Server, close, flood, hang, reset, say
+from harness.tls import TLS, Authority
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
@@ -24,12 +30,6 @@ from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Scheme, Target
 from service_precheck.targets.values import LINE
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import MutatedReply, folder_of, protocol_of
-from tests.helpers.mutation import mutate
-from tests.helpers.recording import all_recordings, at, play, replay, shown, steady_random
-from tests.helpers.sockets import Behaviour, Connection, Server, close, flood, hang, reset, say
-from tests.helpers.tls import TLS, Authority
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("one_root")]
 
@@ -319,7 +319,7 @@ def test_every_service_is_recorded(name: str) -> None:
     imports use these recordings as well.
     """
     own = [recording for recording in RECORDINGS.values() if recording.scheme.name == name]
-    command = f"python -m tests.helpers.recording {folder_of(name)}"
+    command = f"python -m harness.recording {folder_of(name)}"
     # The recording of a TLS variant is derived from the recording without TLS.
     plain = scheme_of(name).plain or name
     assert own, f"{name} has no recording; run {command} '{plain}://{{place}}' HOST:PORT"

@@ -10,15 +10,15 @@ from collections.abc import Callable
 
 import pytest
 
+from harness.attempts import probe
+from harness.fixtures import Enter
+from harness.names import Reply, ScriptedDNS
+from harness.process import Gate, run
+from harness.sockets import Behaviour, Server, answer, hang
 from service_precheck.core.errors import NotReady
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns import message
 from service_precheck.net.dns.resolver import Resolver
-from tests.helpers.attempts import probe
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import Reply, ScriptedDNS
-from tests.helpers.process import Gate, run
-from tests.helpers.sockets import Behaviour, Server, answer, hang
 from tests.net.dns.simulated import Clock, Set, Zone, make_resolver, negative_answer
 from tests.protocols.redis.scripted import scripted
 

@@ -4,12 +4,12 @@ from types import ModuleType
 
 import pytest
 
+from harness.attempts import Ask
+from harness.fixtures import Enter
+from harness.sockets import Behaviour, Server, answer
 from service_precheck.net import grpc, http1
 from service_precheck.protocols.etcd import probe as etcd
 from service_precheck.protocols.http import responses
-from tests.helpers.attempts import Ask
-from tests.helpers.fixtures import Enter
-from tests.helpers.sockets import Behaviour, Server, answer
 from tests.protocols.grpc.scripted import Scripted, reply, status
 
 

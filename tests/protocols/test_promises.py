@@ -4,13 +4,13 @@ import ssl
 
 import pytest
 
+from harness.attempts import Ask
+from harness.memory import ask_in_memory, script_of
+from harness.recording import Recording, all_recordings, at, replay, steady_random
+from harness.sockets import Server
+from harness.tls import TLS, Authority
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
-from tests.helpers.attempts import Ask
-from tests.helpers.memory import ask_in_memory, script_of
-from tests.helpers.recording import Recording, all_recordings, at, replay, steady_random
-from tests.helpers.sockets import Server
-from tests.helpers.tls import TLS, Authority
 
 RECORDINGS = {recording.name: recording for recording in all_recordings()}
 

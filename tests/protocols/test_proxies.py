@@ -5,17 +5,17 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.facts import protocol_of
+from harness.fixtures import Enter
+from harness.http_servers import Proxy, ScriptedHTTP, redirect, respond
+from harness.ports import free_port
+from harness.process import run
+from harness.recording import Recording, all_recordings, play, steady_random
+from harness.tinyproxy import Tinyproxy
+from harness.tls import TLS, Authority
 from service_precheck.targets import grammar, schemes
 from service_precheck.targets.options import proxies
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import protocol_of
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import Proxy, ScriptedHTTP, redirect, respond
-from tests.helpers.ports import free_port
-from tests.helpers.process import run
-from tests.helpers.recording import Recording, all_recordings, play, steady_random
-from tests.helpers.tinyproxy import Tinyproxy
-from tests.helpers.tls import TLS, Authority
 from tests.protocols.absence import is_gone
 
 OVER_HTTP = [name for name in schemes.BUILT_IN if protocol_of(name) in ("http", "grpc")]

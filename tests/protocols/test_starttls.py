@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.process import run
-from tests.helpers.sockets import Behaviour, Connection, Server, answer, close, flood, hang, say
-from tests.helpers.tls import TLS, Authority
+from harness.attempts import Ask
+from harness.process import run
+from harness.sockets import Behaviour, Connection, Server, answer, close, flood, hang, say
+from harness.tls import TLS, Authority
 
 QUIT = answer(b"QUIT\r\n", b"221 bye\r\n")
 

@@ -13,23 +13,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from service_precheck.core.errors import UsageError
-from service_precheck.core.runtime import Runtime
-from service_precheck.core.verdict import Verdict
-from service_precheck.net import connect
-from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.net.dns.resolver import Resolver
-from service_precheck.system import clock
-from service_precheck.targets import grammar
-from service_precheck.targets.groups import leaves
-from service_precheck.targets.target import Target
-from tests.helpers import memory
-from tests.helpers.attempts import Ask, probe, verdict_on
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.netns import HOST, NET, PORT, PROHIBITED, RESET, NetworkNamespace
-from tests.helpers.ports import free_port
-from tests.helpers.sockets import (
+from harness import memory
+from harness.attempts import Ask, probe, verdict_on
+from harness.fixtures import Enter
+from harness.names import ScriptedDNS
+from harness.netns import HOST, NET, PORT, PROHIBITED, RESET, NetworkNamespace
+from harness.ports import free_port
+from harness.sockets import (
     Behaviour,
     Connection,
     Full,
@@ -43,6 +33,16 @@ from tests.helpers.sockets import (
     say,
     trickle,
 )
+from service_precheck.core.errors import UsageError
+from service_precheck.core.runtime import Runtime
+from service_precheck.core.verdict import Verdict
+from service_precheck.net import connect
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.dns.resolver import Resolver
+from service_precheck.system import clock
+from service_precheck.targets import grammar
+from service_precheck.targets.groups import leaves
+from service_precheck.targets.target import Target
 from tests.net.dns.simulated import Clock, Set
 
 FOUR, SIX = "10.53.0.2", "fd00:53::2"

@@ -16,13 +16,10 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from service_precheck.core.errors import UsageError
-from service_precheck.targets import grammar
-from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.fixtures import Enter
-from tests.helpers.sockets import (
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.fixtures import Enter
+from harness.sockets import (
     Behaviour,
     Full,
     Server,
@@ -34,8 +31,11 @@ from tests.helpers.sockets import (
     say,
     trickle,
 )
-from tests.helpers.tls import TLS, Authority
-from tests.helpers.webservers import Nginx
+from harness.tls import TLS, Authority
+from harness.webservers import Nginx
+from service_precheck.core.errors import UsageError
+from service_precheck.targets import grammar
+from service_precheck.targets.target import Target
 
 TLS_1_2 = ssl.TLSVersion.TLSv1_2
 

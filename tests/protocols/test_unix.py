@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.fixtures import Enter
-from tests.helpers.process import need_root
-from tests.helpers.sockets import Connection, Server, close, hang, reset, say
-from tests.helpers.webservers import Nginx
+from harness.attempts import Ask
+from harness.fixtures import Enter
+from harness.process import need_root
+from harness.sockets import Connection, Server, close, hang, reset, say
+from harness.webservers import Nginx
 
 
 @pytest.mark.slow

@@ -10,11 +10,11 @@ from collections.abc import Callable
 import jsonschema
 import pytest
 
+from harness.process import Gate, run
+from harness.sockets import Server, hang
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus, Outcome
 from service_precheck.report.jsonlines import JsonLines
-from tests.helpers.process import Gate, run
-from tests.helpers.sockets import Server, hang
 from tests.report import states
 from tests.report.reading import SCHEMA, VALIDATOR, events
 

@@ -15,11 +15,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.lateness import as_if_punctual
+from harness.process import GATE, SOURCE, Gate
+from harness.screen import Screen
+from harness.sockets import Server, echo, hang
 from service_precheck.report.display import WRAP
-from tests.helpers.lateness import as_if_punctual
-from tests.helpers.process import GATE, SOURCE, Gate
-from tests.helpers.sockets import Server, echo, hang
-from tests.report.screen import Screen
 
 pytestmark = pytest.mark.slow
 

@@ -8,14 +8,14 @@ from collections.abc import Callable
 
 import pytest
 
+from harness.lateness import as_if_punctual
+from harness.process import PATIENT_GATE, Gate, run
+from harness.sockets import Server, hang
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus, Outcome
 from service_precheck.report.plain import RECENT_SECONDS, Plain
 from service_precheck.report.words import advice, line, needs_advice, reasons, sentence
 from service_precheck.system import clock
-from tests.helpers.lateness import as_if_punctual
-from tests.helpers.process import PATIENT_GATE, Gate, run
-from tests.helpers.sockets import Server, hang
 from tests.report import states
 from tests.report.reading import texts, written
 from tests.report.states import group, leaf, unchecked

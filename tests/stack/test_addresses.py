@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
+from harness.builders import graph_of, service, shell, with_pod, workload
 from service_precheck.kubernetes.objects import Json
 from service_precheck.stack.model.containers.gates import gate
 from service_precheck.stack.model.containers.resolved import resolved_container
 from service_precheck.stack.model.needs.edges import Edge, address_edges, needs, wait_edges
 from service_precheck.stack.model.needs.waits import waits
 from service_precheck.stack.model.objects.stack import Stack
-from tests.stack.builders import graph_of, service, shell, with_pod, workload
 
 FROM_SECRET: Json = {"envFrom": [{"secretRef": {"name": "settings"}}]}
 MOUNT: Json = {"volumeMounts": [{"name": "settings", "mountPath": "/etc"}]}

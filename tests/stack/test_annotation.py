@@ -10,10 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.arguments import OPEN, WAIT_FOR
-from service_precheck.stack.model.api.injection import ARGUMENT
-from tests.helpers.process import call
-from tests.stack.builders import (
+from harness.builders import (
     Json,
     annotated,
     service,
@@ -21,6 +18,9 @@ from tests.stack.builders import (
     with_pod,
     workload,
 )
+from harness.process import call
+from service_precheck.arguments import OPEN, WAIT_FOR
+from service_precheck.stack.model.api.injection import ARGUMENT
 
 
 def with_variables(**variables: str) -> Json:

@@ -8,11 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.stack.graph import drawing, show
-from service_precheck.stack.graph.graph import Graph
-from service_precheck.stack.graph.namespace import with_likely_namespace
-from tests.helpers.process import CLI, call, run
-from tests.stack.builders import (
+from harness.builders import (
     Json,
     applied,
     graph_of,
@@ -24,6 +20,10 @@ from tests.stack.builders import (
     with_pod,
     workload,
 )
+from harness.process import CLI, call, run
+from service_precheck.stack.graph import drawing, show
+from service_precheck.stack.graph.graph import Graph
+from service_precheck.stack.graph.namespace import with_likely_namespace
 
 ROOT = Path(__file__).parents[2]
 

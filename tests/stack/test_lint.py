@@ -12,6 +12,8 @@ from typing import IO
 import pytest
 import yaml
 
+from harness.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
+from harness.process import CLI, Finished, call, run
 from service_precheck.cli import lint as subcommand
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError
@@ -20,8 +22,6 @@ from service_precheck.stack.inputs.manifests import read_stacks
 from service_precheck.stack.lint.findings import Finding
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.start.startup import Startup
-from tests.helpers.process import CLI, Finished, call, run
-from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 STACKS = Path(__file__).parent / "stacks"
 EXAMPLES = Path(__file__).parents[2] / "examples" / "kubernetes"

@@ -5,10 +5,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.stack.lint.rules import findings
-from service_precheck.stack.model.needs.edges import wait_edges
-from tests.helpers.process import call
-from tests.stack.builders import (
+from harness.builders import (
     Json,
     annotated,
     graph_of,
@@ -18,6 +15,9 @@ from tests.stack.builders import (
     with_pod,
     workload,
 )
+from harness.process import call
+from service_precheck.stack.lint.rules import findings
+from service_precheck.stack.model.needs.edges import wait_edges
 from tests.stack.inputs.trees import manifest
 
 SERVERS = (workload("db"), service("db", ports=[{"port": 3306}]))

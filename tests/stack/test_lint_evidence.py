@@ -6,12 +6,12 @@ import cProfile
 
 import pytest
 
+from harness.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.start.startup import Startup
-from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 STORE = service("store", ports=[{"port": 6432}]), workload("store")
 KUSTOMIZATION = "kustomize.toolkit.fluxcd.io/v1 Kustomization"

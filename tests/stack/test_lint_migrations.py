@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from harness.builders import Json, graph_of, service, shell, with_pod, workload
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.lint.rules import findings
-from tests.stack.builders import Json, graph_of, service, shell, with_pod, workload
 
 URL = "postgresql://app@db:5432/shop"
 WAIT = f"{URL}#migration-tool=rails#migration=42"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from harness.builders import Json, graph_of, service, workload
 from service_precheck.stack.lint.rules import findings
-from tests.stack.builders import Json, graph_of, service, workload
 
 START = "#timeout=2m#on-timeout=start"
 

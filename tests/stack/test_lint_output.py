@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from harness.builders import service, workload
 from service_precheck.cli import lint
 from service_precheck.stack.inputs.manifests import Inputs
 from service_precheck.stack.inputs.skipped_inputs import BrokenFile, SkipReason
@@ -18,7 +19,6 @@ from service_precheck.stack.lint.output.sarif import sarif
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
-from tests.stack.builders import service, workload
 
 ROOT = Path(__file__).parents[2]
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from harness.builders import Json, applied, graph_of, release, with_pod, workload
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.resolved import resolved_container
-from tests.stack.builders import Json, applied, graph_of, release, with_pod, workload
 
 SECRET = {
     "apiVersion": "v1",

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from harness.builders import Json, graph_of, service, workload
 from service_precheck.cli import dispatch
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 from service_precheck.stack.lint.rules import findings
-from tests.stack.builders import Json, graph_of, service, workload
 
 
 def rollout(name: str, *targets: str) -> Json:

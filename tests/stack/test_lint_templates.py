@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.process import call
-from tests.stack.builders import workload
+from harness.builders import workload
+from harness.process import call
 
 SOURCE = "# Source: shop/templates/a.yaml"
 

@@ -6,10 +6,10 @@ import re
 
 import pytest
 
+from harness.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.shell.suggestions import suggest
-from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 TIMEOUT = "#timeout=5m#on-timeout=start"
 ONE_POD = "#jsonpath=.status.readyReplicas:>0"

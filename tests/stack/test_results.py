@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.builders import Json, workload
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.report.termination import TerminationLog
@@ -17,7 +18,6 @@ from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.start.startup import Startup
 from tests.report import states
-from tests.stack.builders import Json, workload
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import UP, expect
 from tests.stack.why.situations import ago

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from harness.builders import graph_of, shell, with_pod, workload
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.needs.edges import Edge, needs
 from service_precheck.stack.model.needs.evidence import Evidence, Origin
@@ -11,7 +12,6 @@ from service_precheck.stack.model.needs.servers import server_of
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
-from tests.stack.builders import graph_of, shell, with_pod, workload
 
 
 @pytest.mark.parametrize(

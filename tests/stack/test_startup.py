@@ -8,10 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.arguments import WAIT_FOR
-from service_precheck.cli import dispatch
-from service_precheck.stack.lint.cycles import check_cycles
-from tests.stack.builders import (
+from harness.builders import (
     Json,
     applied,
     graph_of,
@@ -21,6 +18,9 @@ from tests.stack.builders import (
     three,
     workload,
 )
+from service_precheck.arguments import WAIT_FOR
+from service_precheck.cli import dispatch
+from service_precheck.stack.lint.cycles import check_cycles
 
 
 def cycles(*manifests: Json) -> list[str]:

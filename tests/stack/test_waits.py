@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from harness.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.containers.gates import is_gate
-from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 OTHERS = (workload("db"), service("db"), service("my-db", "db"), workload("seed", kind="Job"))
 

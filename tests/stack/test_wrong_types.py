@@ -10,13 +10,13 @@ from typing import Any
 
 import pytest
 
+from harness.builders import graph_of
 from service_precheck.cli import dispatch
 from service_precheck.core.errors import UsageError
 from service_precheck.stack.graph import show
 from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.lint.rules import findings
-from tests.stack.builders import graph_of
 from tests.stack.snapshot import Snapshot
 from tests.stack.twins import stacks
 from tests.stack.twins.cases import BROKEN, Case

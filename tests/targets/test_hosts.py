@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import pytest
 
+from harness.attempts import Ask
+from harness.ports import free_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
@@ -13,8 +15,6 @@ from service_precheck.probe_steps import hosts
 from service_precheck.system import clock
 from service_precheck.targets import grammar, schemes
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask
-from tests.helpers.ports import free_port
 
 SEVERAL = [
     scheme.name

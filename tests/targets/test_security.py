@@ -6,6 +6,9 @@ import contextlib
 
 import pytest
 
+from harness.errors import reports
+from harness.facts import facts_of, path_of
+from harness.sockets import Server, hang
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt, Shared
@@ -16,9 +19,6 @@ from service_precheck.targets.grammar import parse
 from service_precheck.targets.options import security
 from service_precheck.targets.target import AnyOption, Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
-from tests.helpers.errors import reports
-from tests.helpers.facts import facts_of, path_of
-from tests.helpers.sockets import Server, hang
 
 
 def probe(_: Target, __: object) -> Verdict:

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.sockets import Server, hang
+from harness.tls import Authority
 from service_precheck.targets import schemes
 from service_precheck.targets.target import Scheme
-from tests.helpers.attempts import Ask
-from tests.helpers.sockets import Server, hang
-from tests.helpers.tls import Authority
 
 
 def of(name: str) -> Scheme:

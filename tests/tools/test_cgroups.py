@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.helpers.process import Gate, need_root
+from harness.process import Gate, need_root
 from tools import cgroups
 
 SCRIPT = """

@@ -13,10 +13,10 @@ from pathlib import Path
 
 import pytest
 
+from harness.guides import ROOT
+from harness.process import need_cached
 from service_precheck.core import project
 from service_precheck.core.project import VERSION
-from tests.helpers.guides import ROOT
-from tests.helpers.process import need_cached
 from tools import names
 from tools.deploy import generated, policy_file
 

@@ -7,15 +7,15 @@ from types import SimpleNamespace
 import psycopg
 import pytest
 
+from harness.attempts import Ask
+from harness.aws import ACCESS, SECRET, SESSION, STATIC, use
+from harness.process import need_root
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.tls import Authority
 from service_precheck.net.aws import sigv4
 from service_precheck.net.stream import Stream
-from tests.helpers.attempts import Ask
-from tests.helpers.aws import ACCESS, SECRET, SESSION, STATIC, use
-from tests.helpers.process import need_root
-from tests.helpers.tls import Authority
-from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.pam import PermissivePam
-from tests.protocols.postgresql.server import PostgreSQL
 
 pytestmark = pytest.mark.xdist_group("aws")
 HBA = ("local all postgres trust", "host all all 127.0.0.1/32 password")

@@ -10,11 +10,11 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 from botocore.session import Session
 
-from tests.helpers.aws import use, web_identity
-from tests.helpers.keycloak import Keycloak
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
-from tests.protocols.s3.server import MinIO
+from harness.aws import use, web_identity
+from harness.keycloak import Keycloak
+from harness.process import Gate
+from harness.protocols.s3.server import MinIO
+from harness.tls import Authority
 
 pytestmark = [pytest.mark.xdist_group("aws"), pytest.mark.timeout(360)]
 SECRET = "client-secret-17"

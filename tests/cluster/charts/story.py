@@ -9,8 +9,8 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
-from tests.cluster.helpers import IMAGES, Namespace, gate_result, new, until
-from tests.cluster.policy import why
+from harness.cluster.helpers import IMAGES, Namespace, gate_result, new, until
+from harness.cluster.policy import why
 
 CHARTS = Path(__file__).parent
 LOGIN = new("Secret", "login", stringData={"password": "hunter2"})

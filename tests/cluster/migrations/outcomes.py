@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from tests.cluster.helpers import Namespace, until
-from tests.cluster.migrations.deployers import Deployer
-from tests.cluster.migrations.story import Releases, Step
-from tests.cluster.migrations.versions import FAILING, SLOW, load_images
+from harness.cluster.helpers import Namespace, until
+from harness.cluster.migrations.deployers import Deployer
+from harness.cluster.migrations.story import Releases, Step
+from harness.cluster.migrations.versions import FAILING, SLOW, load_images
 
 
 def assert_safe_releases(namespace: Namespace, deployer: Deployer) -> None:

@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.helpers import Namespace
-from tests.cluster.migrations.deployers import HelmDeployer
+from harness.cluster.helpers import Namespace
+from harness.cluster.migrations.deployers import HelmDeployer
+from harness.cluster.migrations.versions import EXAMPLE
+from harness.cluster.workloads import program
+from harness.fixtures import Enter
+from harness.process import CLI, run
 from tests.cluster.migrations.outcomes import assert_safe_releases
-from tests.cluster.migrations.versions import EXAMPLE
-from tests.cluster.workloads import program
-from tests.helpers.fixtures import Enter
-from tests.helpers.process import CLI, run
 
 pytestmark = [pytest.mark.timeout(900)]
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.process import CLI, Gate, need, run
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.postgresql.server import PostgreSQL
+from harness.process import CLI, Gate, need, run
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.postgresql.server import PostgreSQL
 from tools.servers import maven
 
 APPLICATIONS = Path(__file__).with_name("applications")

@@ -9,20 +9,20 @@ import pika.exceptions
 import pytest
 import redis
 
+from harness import clickhouse
+from harness.attempts import ask_with
+from harness.fixtures import Enter
+from harness.process import CLI, Gate, run
+from harness.protocols.amqp.server import RabbitMQ
+from harness.protocols.mongodb.server import MongoDB, client, reads
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.postgresql.server import PostgreSQL, works
+from harness.protocols.redis.server import NAME, Redis, Sentinel
+from harness.protocols.s3.server import MinIO
+from harness.tls import Authority
 from service_precheck import Monitor
-from tests.helpers import clickhouse
-from tests.helpers.attempts import ask_with
-from tests.helpers.fixtures import Enter
-from tests.helpers.process import CLI, Gate, run
-from tests.helpers.tls import Authority
 from tests.monitor.running import until
-from tests.protocols.amqp.server import RabbitMQ
 from tests.protocols.elasticsearch.opensearch_security import SecuredOpenSearch
-from tests.protocols.mongodb.server import MongoDB, client, reads
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.postgresql.server import PostgreSQL, works
-from tests.protocols.redis.server import NAME, Redis, Sentinel
-from tests.protocols.s3.server import MinIO
 
 PASSWORD = "p@ss/w#rd 17"
 

@@ -7,30 +7,30 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from tests.helpers.attempts import ask_auto
-from tests.helpers.brokers import Mosquitto, Nats
-from tests.helpers.clickhouse import ClickHouse
-from tests.helpers.daemon import Daemon
-from tests.helpers.fixtures import Enter
-from tests.helpers.ports import free_port
-from tests.helpers.process import need
-from tests.helpers.tls import Authority, Certificate
-from tests.helpers.webservers import Nginx
+from harness.attempts import ask_auto
+from harness.brokers import Mosquitto, Nats
+from harness.clickhouse import ClickHouse
+from harness.daemon import Daemon
+from harness.fixtures import Enter
+from harness.ports import free_port
+from harness.process import need
+from harness.protocols.amqp.server import RabbitMQ
+from harness.protocols.cassandra.server import LOGINS, Cassandra, encryption
+from harness.protocols.elasticsearch.server import Elasticsearch7
+from harness.protocols.etcd.server import Etcd
+from harness.protocols.influxdb.server import InfluxDB
+from harness.protocols.kafka.server import Kafka, keystore
+from harness.protocols.memcached.server import memcached
+from harness.protocols.mongodb.server import MongoDB
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import MySQL
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis, Sentinel
+from harness.protocols.zookeeper.server import Ensemble, ZooKeeper
+from harness.tls import Authority, Certificate
+from harness.webservers import Nginx
 from tests.monitor.running import until
-from tests.protocols.amqp.server import RabbitMQ
-from tests.protocols.cassandra.server import LOGINS, Cassandra, encryption
 from tests.protocols.elasticsearch.opensearch_security import SecuredOpenSearch
-from tests.protocols.elasticsearch.server import Elasticsearch7
-from tests.protocols.etcd.server import Etcd
-from tests.protocols.influxdb.server import InfluxDB
-from tests.protocols.kafka.server import Kafka, keystore
-from tests.protocols.memcached.server import memcached
-from tests.protocols.mongodb.server import MongoDB
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.mysql import MySQL
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis, Sentinel
-from tests.protocols.zookeeper.server import Ensemble, ZooKeeper
 
 
 @pytest.fixture

@@ -9,13 +9,13 @@ from pathlib import Path
 
 import yaml
 
+from harness.action import Runner
+from harness.fixtures import Enter
+from harness.guides import ROOT, blocks, commands, guide
+from harness.netns import NetworkNamespace
+from harness.process import Gate, need
+from harness.protocols.postgresql.server import PostgreSQL
 from tests.examples.shop import APP, Shop
-from tests.helpers.action import Runner
-from tests.helpers.fixtures import Enter
-from tests.helpers.guides import ROOT, blocks, commands, guide
-from tests.helpers.netns import NetworkNamespace
-from tests.helpers.process import Gate, need
-from tests.protocols.postgresql.server import PostgreSQL
 
 DATABASES = """
 DATABASES["default"] = {

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from harness.process import SOURCE
 from tests.examples.shop import APP, Shop
-from tests.helpers.process import SOURCE
 
 MAX_ADDED_BYTES = 6 << 20
 # A package that has the monitor's interface and does nothing.

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.guides import DOCS, blocks
-from tests.helpers.ports import free_port
-from tests.helpers.process import PIP, Gate
-from tests.protocols.postgresql.server import hand_over, program, unprivileged
+from harness.guides import DOCS, blocks
+from harness.ports import free_port
+from harness.process import PIP, Gate
+from harness.protocols.postgresql.server import hand_over, program, unprivileged
 
 
 @pytest.mark.smoke

@@ -11,13 +11,13 @@ from urllib.parse import quote, urlencode
 
 import pytest
 
-from tests.helpers.fixtures import Enter
-from tests.helpers.ports import free_port
+from harness.fixtures import Enter
+from harness.ports import free_port
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import NAME, Redis, Sentinel
 from tests.integrations.django_project import DjangoProject
 from tests.monitor.running import until
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import NAME, Redis, Sentinel
 
 Config = dict[str, Any]
 PASSWORD = "kettle $(HOME)#@:/?&%2C,;+"

@@ -19,13 +19,13 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from psycopg_pool import ConnectionPool, PoolTimeout
 
+from harness.ports import free_port
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
+from harness.webservers import Nginx
 from service_precheck.monitor import folder
-from tests.helpers.ports import free_port
-from tests.helpers.webservers import Nginx
 from tests.integrations.tracing import INSTANT, Traced
 from tests.monitor.running import until
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
 
 Instrument = Callable[[Traced], Traced]
 

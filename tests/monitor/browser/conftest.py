@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from harness.browser import chromium, console
+from harness.ports import free_port
 from service_precheck.monitor.health import Health
 from service_precheck.monitor.server import EndpointServer
-from tests.helpers.browser import chromium, console
-from tests.helpers.ports import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

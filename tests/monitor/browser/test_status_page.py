@@ -11,6 +11,10 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.wait import WebDriverWait
 
+from harness.browser import console
+from harness.ports import free_port
+from harness.process import CLI, Gate
+from harness.sockets import Server
 from service_precheck.core.causes import Cause
 from service_precheck.monitor import status_page
 from service_precheck.monitor.calls import Totals
@@ -23,10 +27,6 @@ from service_precheck.monitor.health import (
     Sample,
     Timeline,
 )
-from tests.helpers.browser import console
-from tests.helpers.ports import free_port
-from tests.helpers.process import CLI, Gate
-from tests.helpers.sockets import Server
 from tests.report.states import group, leaf
 
 if TYPE_CHECKING:

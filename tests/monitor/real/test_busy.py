@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.ports import free_port
-from tests.monitor.replicas import Replica
-from tests.protocols.postgresql.server import PostgreSQL
+from harness.monitor.replicas import Replica
+from harness.ports import free_port
+from harness.protocols.postgresql.server import PostgreSQL
 
 pytestmark = pytest.mark.xdist_group("monitor")
 

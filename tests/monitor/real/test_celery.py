@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.monitor.replicas import Replica
+from harness.monitor.replicas import Replica
 
 TASKS = """
 import os

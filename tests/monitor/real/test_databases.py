@@ -14,14 +14,14 @@ from typing import Self
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.monitor.replicas import Replica
+from harness.ports import free_port
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
+from harness.sockets import Server
 from service_precheck import Event, Monitor
-from tests.helpers.fixtures import Enter
-from tests.helpers.ports import free_port
-from tests.helpers.sockets import Server
-from tests.monitor.replicas import Replica
 from tests.monitor.running import until
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
 
 pytestmark = pytest.mark.xdist_group("monitor")
 

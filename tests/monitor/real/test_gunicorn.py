@@ -12,10 +12,10 @@ from tempfile import NamedTemporaryFile
 
 import pytest
 
-from tests.helpers.ports import free_port
-from tests.helpers.process import need_root
-from tests.monitor.replicas import Replica, ready_all_the_time
-from tests.protocols.redis.server import Redis
+from harness.monitor.replicas import Replica, ready_all_the_time
+from harness.ports import free_port
+from harness.process import need_root
+from harness.protocols.redis.server import Redis
 
 APP = """
 import os

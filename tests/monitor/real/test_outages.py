@@ -9,8 +9,15 @@ from dataclasses import dataclass
 
 import pytest
 
-from tests.monitor.shop.outages import OUTAGES, Outage, changes, count_alarms, is_healthy, wait_for
-from tests.monitor.shop.scene import PASSWORD, Report, Shop
+from harness.monitor.shop.outages import (
+    OUTAGES,
+    Outage,
+    changes,
+    count_alarms,
+    is_healthy,
+    wait_for,
+)
+from harness.monitor.shop.scene import PASSWORD, Report, Shop
 
 pytestmark = pytest.mark.timeout(240)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.monitor.servers import SERVERS, Server
+from harness.monitor.servers import SERVERS, Server
 
 
 @pytest.mark.smoke

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.fixtures import Enter
-from tests.monitor.servers import Server
+from harness.fixtures import Enter
+from harness.monitor.servers import Server
 
 # `/read` reads the body, and `/hang` then hangs. `/count` returns the number of requests whose
 # clock runs, including itself, and the number of failed requests.

@@ -7,16 +7,16 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.names import Query, Reply, ScriptedDNS
+from harness.netns import RESET, NetworkNamespace
+from harness.ports import free_port
+from harness.sockets import Server as Listener
+from harness.sockets import close, hang
 from service_precheck.core.errors import NotReady
 from service_precheck.net.dns import message
 from service_precheck.net.dns.exchange import HEDGE_SECONDS, Servers, shown
 from service_precheck.system import clock
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import Query, Reply, ScriptedDNS
-from tests.helpers.netns import RESET, NetworkNamespace
-from tests.helpers.ports import free_port
-from tests.helpers.sockets import Server as Listener
-from tests.helpers.sockets import close, hang
 
 NAME = "x.example"
 

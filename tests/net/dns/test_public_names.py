@@ -11,16 +11,16 @@ import time
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.names import Reply, ScriptedDNS
+from harness.nameservers import ClusterDNS
+from harness.netns import Etc, NetworkNamespace, resolv_conf
+from harness.process import run
+from harness.sockets import Server, say
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.system import clock
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import Reply, ScriptedDNS
-from tests.helpers.nameservers import ClusterDNS
-from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.process import run
-from tests.helpers.sockets import Server, say
 from tests.net.dns.simulated import Set
 
 POD = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")

@@ -11,6 +11,10 @@ from types import SimpleNamespace
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.names import Reply, ScriptedDNS
+from harness.netns import NetworkNamespace
+from harness.ports import free_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict
@@ -21,10 +25,6 @@ from service_precheck.net.dns.negative_answers import LEARNING_PAUSES_SECONDS, N
 from service_precheck.net.dns.replicas import CONFIRMATIONS
 from service_precheck.net.dns.resolver import Found, Resolver
 from service_precheck.system import clock
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import Reply, ScriptedDNS
-from tests.helpers.netns import NetworkNamespace
-from tests.helpers.ports import free_port
 from tests.net.dns import simulated
 from tests.net.dns.simulated import Set
 

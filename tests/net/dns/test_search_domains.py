@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import pytest
 
+from harness.fixtures import Enter
+from harness.names import Reply, ScriptedDNS
+from harness.netns import Etc, resolv_conf
+from harness.ports import loopback_address
+from harness.process import need, run
+from harness.sockets import Server, hang
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.net.dns import message
 from service_precheck.net.dns.message import Answer
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import Reply, ScriptedDNS
-from tests.helpers.netns import Etc, resolv_conf
-from tests.helpers.ports import loopback_address
-from tests.helpers.process import need, run
-from tests.helpers.sockets import Server, hang
 from tests.net.dns.simulated import Clock, Zone, found, make_resolver, negative_answer
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local", "corp.example")

@@ -8,16 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from service_precheck.core.errors import NotReady
-from service_precheck.core.verdict import Verdict
-from service_precheck.engine import schedule
-from service_precheck.net.dns import message
-from service_precheck.net.dns.replicas import CONFIRMATIONS
-from service_precheck.net.dns.resolver import Found, Resolver
-from service_precheck.system import clock
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.nameservers import (
+from harness.fixtures import Enter
+from harness.names import ScriptedDNS
+from harness.nameservers import (
     Authoritative,
     Bind,
     CoreDNS,
@@ -26,7 +19,14 @@ from tests.helpers.nameservers import (
     NameServer,
     Unbound,
 )
-from tests.helpers.process import Gate
+from harness.process import Gate
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
+from service_precheck.engine import schedule
+from service_precheck.net.dns import message
+from service_precheck.net.dns.replicas import CONFIRMATIONS
+from service_precheck.net.dns.resolver import Found, Resolver
+from service_precheck.system import clock
 from tests.net.dns.simulated import Set
 
 pytestmark = pytest.mark.system

@@ -6,6 +6,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import MySQL
+from harness.protocols.postgresql.server import PostgreSQL
 from tests.probe_steps.real.databases import (
     MySQLShop,
     PostgreSQLShop,
@@ -13,9 +16,6 @@ from tests.probe_steps.real.databases import (
     mysql_server,
     postgresql_server,
 )
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.mysql import MySQL
-from tests.protocols.postgresql.server import PostgreSQL
 
 pytest.register_assert_rewrite("tests.probe_steps.real.releases")
 

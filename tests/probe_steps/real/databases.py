@@ -16,8 +16,8 @@ from typing import Any
 
 import pymysql
 
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.postgresql.server import PostgreSQL, works
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.postgresql.server import PostgreSQL, works
 
 PASSWORD = "kettle-17"
 BRAKE_TABLE = "control.brake"

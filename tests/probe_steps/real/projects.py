@@ -18,7 +18,7 @@ from textwrap import dedent
 
 import pytest
 
-from tests.helpers.process import Gate, need, need_cached
+from harness.process import Gate, need, need_cached
 from tests.probe_steps.real.databases import BRAKE, BRAKE_TABLE, PASSWORD, ShopDatabase
 from tests.probe_steps.real.releases import Release
 from tools.servers import maven, npm

@@ -6,9 +6,9 @@ import re
 from dataclasses import dataclass
 from enum import Enum
 
+from harness.attempts import probe
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
-from tests.helpers.attempts import probe
 from tests.probe_steps.real.databases import ShopDatabase
 
 

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from harness.guides import guide
+from harness.process import Gate
 from service_precheck.probe_steps.migrations.tools import TOOLS
-from tests.helpers.guides import guide
-from tests.helpers.process import Gate
 from tests.probe_steps.real.databases import ShopDatabase
 from tests.probe_steps.real.projects import AlembicProject, MigratingProject
 

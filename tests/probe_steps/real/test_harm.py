@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.attempts import Ask
+from harness.attempts import Ask
 from tests.probe_steps.real.databases import BRAKE_TABLE, ShopDatabase
 from tests.probe_steps.real.projects import GolangMigrateProject
 

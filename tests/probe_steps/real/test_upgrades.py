@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.process import Gate
+from harness.process import Gate
 from tests.probe_steps.real.databases import ShopDatabase
 from tests.probe_steps.real.projects import (
     AlembicProject,

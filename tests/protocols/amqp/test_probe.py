@@ -6,14 +6,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.sockets import Behaviour, Connection, Server, answer, close, hang, say
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.amqp import errors, messages
 from service_precheck.protocols.amqp.client import ServerError
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.sockets import Behaviour, Connection, Server, answer, close, hang, say
 
 
 def start(mechanisms: str = "PLAIN", *capabilities: str) -> bytes:

@@ -10,15 +10,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.sockets import Connection, Server
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.fields import blob, text
 from service_precheck.protocols.cassandra import frames
 from service_precheck.protocols.cassandra.probe import MAX_PARTS
 from service_precheck.targets.grammar import parse
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.sockets import Connection, Server
 
 ERROR, READY, AUTHENTICATE, RESULT, CHALLENGE, SUCCESS = 0, 2, 3, 8, 14, 16
 TEXT, SET = 13, 0x22

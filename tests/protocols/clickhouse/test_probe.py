@@ -2,10 +2,10 @@
 
 import pytest
 
+from harness.attempts import Ask
+from harness.http_servers import ScriptedHTTP, respond
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.grammar import parse
-from tests.helpers.attempts import Ask
-from tests.helpers.http_servers import ScriptedHTTP, respond
 
 START = b'{"meta": [{"name": "a"}], "data": '
 

@@ -31,10 +31,10 @@ from cryptography.hazmat.primitives.serialization import (
     load_pem_private_key,
 )
 
-from tests.protocols.elasticsearch.server import OpenSearch, installed
+from harness.protocols.elasticsearch.server import OpenSearch, installed
 
 if TYPE_CHECKING:
-    from tests.helpers.tls import Authority
+    from harness.tls import Authority
 
 API = "/_plugins/_security/api"
 # The key with which the tests sign tokens.

@@ -10,6 +10,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.http_servers import ScriptedHTTP, later, respond
+from harness.tls import TLS, Authority
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.elasticsearch import errors
@@ -18,10 +22,6 @@ from service_precheck.protocols.elasticsearch.health import check_health, check_
 from service_precheck.protocols.elasticsearch.options import INDEX
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.http_servers import ScriptedHTTP, later, respond
-from tests.helpers.tls import TLS, Authority
 from tests.net.scripted_stream import read
 
 HEALTH = {

@@ -9,14 +9,14 @@ from contextlib import ExitStack
 
 import pytest
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.sockets import Server, close, hang
 from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
 from service_precheck.protocols.etcd.probe import KEY
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.sockets import Server, close, hang
 from tests.protocols.grpc.scripted import Reply, Scripted, only, reply, silence, status
 
 

@@ -21,7 +21,7 @@ import h2.exceptions
 import h2.settings
 from h2.settings import SettingCodes
 
-from tests.helpers.sockets import Connection
+from harness.sockets import Connection
 
 Headers = Iterable[tuple[str, str]]
 OK = (("grpc-status", "0"),)

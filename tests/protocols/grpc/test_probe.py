@@ -12,14 +12,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.sockets import Server
+from harness.tls import TLS, Authority
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.net import protobuf
 from service_precheck.net.protobuf import Message
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.sockets import Server
-from tests.helpers.tls import TLS, Authority
 from tests.protocols.grpc.scripted import Reply, Scripted, only, reply, status
 
 SERVING = reply(protobuf.number(1, 1))

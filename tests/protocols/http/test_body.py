@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.fixtures import Enter
+from harness.http_servers import ScriptedHTTP, redirect, respond
+from harness.process import run
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
-from tests.helpers.process import run
 
 
 @pytest.mark.parametrize(

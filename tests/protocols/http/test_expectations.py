@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+from harness.attempts import Ask
+from harness.fixtures import Enter
+from harness.http_servers import ScriptedHTTP, redirect, respond
+from harness.process import run
+from harness.webservers import Nginx
 from service_precheck.core.errors import UsageError
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
-from tests.helpers.process import run
-from tests.helpers.webservers import Nginx
 
 HEADERS = [
     ("Content-Type", "application/json; charset=utf-8"),

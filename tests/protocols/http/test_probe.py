@@ -12,13 +12,10 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import UsageError
-from service_precheck.net.attempt import Attempt
-from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import (
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.fixtures import Enter
+from harness.http_servers import (
     HOLD,
     Answer,
     Proxy,
@@ -34,9 +31,12 @@ from tests.helpers.http_servers import (
     respond,
     slow,
 )
-from tests.helpers.sockets import Behaviour, Connection, Full, Server, close, hang, reset, say
-from tests.helpers.tls import TLS, Authority
-from tests.helpers.webservers import Asgi, Health, Nginx
+from harness.sockets import Behaviour, Connection, Full, Server, close, hang, reset, say
+from harness.tls import TLS, Authority
+from harness.webservers import Asgi, Health, Nginx
+from service_precheck.core.errors import UsageError
+from service_precheck.net.attempt import Attempt
+from service_precheck.targets import grammar
 
 
 def another_origin(enter: Enter) -> ScriptedHTTP:

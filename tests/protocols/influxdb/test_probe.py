@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.http_servers import ScriptedHTTP, redirect, respond
 from service_precheck.core.errors import UsageError
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
 
 HEALTHY = respond(
     200, b'{"name":"influxdb", "message":"ready for queries and writes", "status":"pass"}'

@@ -5,9 +5,9 @@ from __future__ import annotations
 import struct
 from collections.abc import Mapping, Sequence
 
+from harness.sockets import Connection, Server
+from harness.tls import TLS
 from service_precheck.protocols.kafka.messages import Api
-from tests.helpers.sockets import Connection, Server
-from tests.helpers.tls import TLS
 
 VERSIONS = {2: (0, 5), 3: (0, 9), 17: (0, 1), 18: (0, 3), 36: (0, 1)}
 

@@ -10,6 +10,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.fixtures import Enter
+from harness.recording import Recording
+from harness.sockets import Connection, Server, close, hang, say
+from harness.tls import TLS, Authority
 from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import fields
@@ -20,12 +26,6 @@ from service_precheck.protocols.kafka.login import Connector
 from service_precheck.protocols.kafka.messages import Api
 from service_precheck.protocols.kafka.probe import MAX_FAILED_BROKERS
 from service_precheck.targets.grammar import parse
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.fixtures import Enter
-from tests.helpers.recording import Recording
-from tests.helpers.sockets import Connection, Server, close, hang, say
-from tests.helpers.tls import TLS, Authority
 from tests.protocols.kafka.scripted import (
     VERSIONS,
     Broker,

@@ -11,6 +11,12 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask, verdict_on
+from harness.fixtures import Enter
+from harness.http_servers import Proxy, ScriptedHTTP, later, redirect, respond
+from harness.ports import free_port
+from harness.process import run
+from harness.sockets import Server, hang
 from service_precheck import Monitor
 from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
@@ -19,12 +25,6 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask, verdict_on
-from tests.helpers.fixtures import Enter
-from tests.helpers.http_servers import Proxy, ScriptedHTTP, later, redirect, respond
-from tests.helpers.ports import free_port
-from tests.helpers.process import run
-from tests.helpers.sockets import Server, hang
 from tests.process.observing import loaded
 from tests.protocols.kafka.scripted import Broker, array, metadata, string
 

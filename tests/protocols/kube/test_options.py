@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 
+from harness.attempts import Ask
+from harness.errors import reports
 from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.protocols.kube import fields
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
 from tests.kubernetes.objects import ANY_OBJECT, READY, Object, condition
 from tests.kubernetes.scripted import ApiServer, listed
 

@@ -11,14 +11,14 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.sockets import Server, say
+from harness.tls import Authority
 from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import locate
 from service_precheck.targets.grammar import parse
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.sockets import Server, say
-from tests.helpers.tls import Authority
 from tests.kubernetes.objects import READY_OBJECTS, Changes, Object, changed, condition
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed, named, ok, status
 

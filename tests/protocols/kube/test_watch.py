@@ -10,6 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.process import Gate, own_threads
+from harness.sockets import Server, say
 from service_precheck import Monitor, library
 from service_precheck.core.errors import NotReady
 from service_precheck.net import stream
@@ -17,9 +20,6 @@ from service_precheck.net.attempt import Attempt, Cancelled, Shared
 from service_precheck.system import clock
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask
-from tests.helpers.process import Gate, own_threads
-from tests.helpers.sockets import Server, say
 from tests.kubernetes.objects import READY_OBJECTS, Object, changed, condition
 from tests.kubernetes.scripted import (
     ApiServer,

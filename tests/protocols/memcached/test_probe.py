@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.sockets import Server, answer, close
+from harness.attempts import Ask
+from harness.sockets import Server, answer, close
 
 
 @pytest.mark.parametrize(

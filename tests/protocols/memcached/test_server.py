@@ -7,12 +7,12 @@ from subprocess import check_output
 
 import pytest
 
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.process import need
+from harness.protocols.memcached.server import memcached
+from harness.tls import Authority
 from service_precheck.integrations.django.services import cache_connections
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.process import need
-from tests.helpers.tls import Authority
-from tests.protocols.memcached.server import memcached
 
 pytestmark = pytest.mark.system
 

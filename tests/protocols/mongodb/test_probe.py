@@ -15,6 +15,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.sockets import Behaviour, Connection, Server, close, hang, reset, say
+from harness.tls import TLS, Authority
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.mongodb import bson
 from service_precheck.protocols.mongodb.client import ServerError
@@ -23,10 +27,6 @@ from service_precheck.protocols.mongodb.member import MAX_MEMBERS, Member
 from service_precheck.protocols.mongodb.options import Spec
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.sockets import Behaviour, Connection, Server, close, hang, reset, say
-from tests.helpers.tls import TLS, Authority
 
 NAMES = st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"]), max_size=8)
 TEXTS = st.text(st.characters(exclude_categories=["Cs"]), max_size=20)

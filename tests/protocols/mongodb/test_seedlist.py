@@ -8,14 +8,14 @@ import pytest
 from pymongo.errors import ConfigurationError
 from pymongo.uri_parser import parse_uri
 
+from harness.attempts import probe
+from harness.names import ScriptedDNS
+from harness.protocols.mongodb.server import Member, primary, secondary
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.report.explanation import explained
 from service_precheck.targets import grammar
-from tests.helpers.attempts import probe
-from tests.helpers.names import ScriptedDNS
 from tests.net.dns.simulated import Set
-from tests.protocols.mongodb.server import Member, primary, secondary
 
 NAME = "cluster0.shop.example"
 SRV = f"_mongodb._tcp.{NAME}"

@@ -12,11 +12,9 @@ from unittest import mock
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.fixtures import Enter
-from tests.helpers.sockets import hang
-from tests.helpers.tls import TLS, Authority
-from tests.protocols.mongodb.server import (
+from harness.attempts import Ask
+from harness.fixtures import Enter
+from harness.protocols.mongodb.server import (
     Document,
     Member,
     client,
@@ -26,6 +24,8 @@ from tests.protocols.mongodb.server import (
     standalone,
     writes,
 )
+from harness.sockets import hang
+from harness.tls import TLS, Authority
 
 pytestmark = pytest.mark.xdist_group("mongodb")
 

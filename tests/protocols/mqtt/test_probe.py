@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.sockets import Server, answer
+from harness.attempts import Ask
+from harness.sockets import Server, answer
 
 
 @pytest.mark.parametrize(

@@ -9,8 +9,8 @@ from contextlib import closing
 
 import pymysql
 
+from harness.protocols.mysql.mariadb import MariaDB
 from service_precheck.core.verdict import Verdict
-from tests.protocols.mysql.mariadb import MariaDB
 
 ACCOUNTS = (
     "CREATE DATABASE shop",

@@ -19,6 +19,9 @@ from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.process import Gate
+from harness.sockets import Connection, Server, close, say
 from service_precheck import check
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
@@ -29,9 +32,6 @@ from service_precheck.protocols.mysql.client import Fields, Greeting, ServerErro
 from service_precheck.protocols.mysql.errors import explain, refuses_login
 from service_precheck.protocols.mysql.login import Login
 from service_precheck.targets.grammar import parse
-from tests.helpers.attempts import Ask
-from tests.helpers.process import Gate
-from tests.helpers.sockets import Connection, Server, close, say
 from tests.protocols.mysql.scripted import NONCE, error, greeting, packet
 
 KEY = rsa.generate_private_key(65537, 2048)

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.sockets import Connection, Server, flood, say
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.grammar import parse
-from tests.helpers.attempts import Ask
-from tests.helpers.sockets import Connection, Server, flood, say
 
 GREETING = b'INFO {"headers":true,"cluster":"shop"}\r\n'
 

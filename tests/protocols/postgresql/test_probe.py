@@ -13,6 +13,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.sockets import Server, close, hang, say
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
@@ -26,9 +29,6 @@ from service_precheck.protocols.postgresql.options import Spec
 from service_precheck.system import clock
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.sockets import Server, close, hang, say
 
 
 def message(kind: bytes, body: bytes) -> bytes:

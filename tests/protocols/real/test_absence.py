@@ -9,14 +9,14 @@ from collections.abc import Callable
 
 import pytest
 
+from harness.attempts import Ask
+from harness.fixtures import Enter
+from harness.process import Gate
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
 from service_precheck import check
 from service_precheck.engine.state import ExitStatus
-from tests.helpers.attempts import Ask
-from tests.helpers.fixtures import Enter
-from tests.helpers.process import Gate
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
 
 pytestmark = pytest.mark.xdist_group("absence")
 

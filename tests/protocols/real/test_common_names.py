@@ -22,13 +22,13 @@ import requests
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from tests.helpers.attempts import Ask
-from tests.helpers.fixtures import Enter
-from tests.helpers.process import need
-from tests.helpers.sockets import Connection, Server
-from tests.helpers.tls import TLS, Authority
+from harness.attempts import Ask
+from harness.fixtures import Enter
+from harness.process import need
+from harness.protocols.kafka.driver import Driver
+from harness.sockets import Connection, Server
+from harness.tls import TLS, Authority
 from tests.protocols.cassandra.driver import Driver as CassandraDriver
-from tests.protocols.kafka.driver import Driver
 
 
 def accepts(

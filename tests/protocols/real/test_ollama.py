@@ -6,10 +6,10 @@ import struct
 import subprocess
 from pathlib import Path
 
-from tests.helpers.attempts import Ask
-from tests.helpers.daemon import Daemon
-from tests.helpers.ports import free_port
-from tests.helpers.process import need_cached, run
+from harness.attempts import Ask
+from harness.daemon import Daemon
+from harness.ports import free_port
+from harness.process import need_cached, run
 from tests.protocols.recipes import example
 
 GGUF_STRING = 8

@@ -15,14 +15,14 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask, ask_with
+from harness.daemon import Daemon
+from harness.exim import exim
+from harness.ports import free_port
+from harness.process import PIP, need, need_cached, run
+from harness.protocols.postgresql.server import PostgreSQL
 from service_precheck.core.errors import UsageError
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask, ask_with
-from tests.helpers.daemon import Daemon
-from tests.helpers.exim import exim
-from tests.helpers.ports import free_port
-from tests.helpers.process import PIP, need, need_cached, run
-from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.recipes import ROOT, example
 
 pytestmark = pytest.mark.xdist_group("others")

@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 import redis
 
+from harness.protocols.postgresql.server import works
+from harness.sockets import Server
+from harness.tls import TLS, Authority
 from service_precheck import UsageError, check
-from tests.helpers.sockets import Server
-from tests.helpers.tls import TLS, Authority
 from tests.protocols import rogue_servers
 from tests.protocols.databases import java, sqlalchemy_works
-from tests.protocols.postgresql.server import works
 from tests.protocols.rogue_servers import PASSWORD, got_password
 from tools.servers.paths import cache
 

@@ -6,11 +6,11 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.exim import exim
-from tests.helpers.ports import free_port
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
+from harness.attempts import Ask
+from harness.exim import exim
+from harness.ports import free_port
+from harness.process import Gate
+from harness.tls import Authority
 
 
 def works(port: int, authority: Authority) -> bool:

@@ -2,7 +2,7 @@
 servers.
 
 Each test takes a line from the page, replaces the addresses in it, and runs both sides.
-`tests/helpers/wait_scripts.py` explains how to provide the optional programs.
+`harness/wait_scripts.py` explains how to provide the optional programs.
 The lines for Kubernetes are in `tests/cluster`.
 """
 
@@ -16,12 +16,15 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
-from tests.helpers.nameservers import Bind
-from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.process import need, need_root
-from tests.helpers.sockets import Server, hang
-from tests.helpers.wait_scripts import (
+from harness.http_servers import ScriptedHTTP, redirect, respond
+from harness.nameservers import Bind
+from harness.netns import Etc, NetworkNamespace, resolv_conf
+from harness.process import need, need_root
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.postgresql.server import PostgreSQL
+from harness.protocols.redis.server import Redis
+from harness.sockets import Server, hang
+from harness.wait_scripts import (
     BOTH,
     NEITHER,
     ONLY_GATE,
@@ -33,9 +36,6 @@ from tests.helpers.wait_scripts import (
     for_lines,
     provided,
 )
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
 
 pytestmark = [pytest.mark.xdist_group("wait_scripts"), pytest.mark.timeout(300)]
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from tests.protocols.redis.server import Redis, Valkey
+from harness.protocols.redis.server import Redis, Valkey
 
 PAGE = Path(__file__).parents[3] / "docs" / "schemes" / "redis.md"
 BOTH = pytest.mark.parametrize("make", [Redis, Valkey])

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.helpers.sockets import Behaviour, Connection
+from harness.sockets import Behaviour, Connection
 
 
 def scripted(**replies: bytes) -> Behaviour:

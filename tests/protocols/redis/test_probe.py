@@ -11,6 +11,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.sockets import Connection, Server
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import ready
@@ -20,9 +23,6 @@ from service_precheck.protocols.redis import client, errors, state
 from service_precheck.protocols.redis.client import Client, Info, ServerError
 from service_precheck.system import clock
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.sockets import Connection, Server
 from tests.protocols.redis.scripted import scripted
 
 

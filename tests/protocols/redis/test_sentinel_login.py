@@ -2,10 +2,10 @@
 
 import pytest
 
+from harness.attempts import Ask
+from harness.sockets import Server, say
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.grammar import parse
-from tests.helpers.attempts import Ask
-from tests.helpers.sockets import Server, say
 
 OWN, PRIMARY = "kettle-of-fish", "barrel-with-eels"
 

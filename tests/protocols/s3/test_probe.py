@@ -8,16 +8,16 @@ from types import SimpleNamespace
 
 import pytest
 
+from harness.attempts import Ask, probe
+from harness.errors import reports
+from harness.http_servers import ScriptedHTTP, respond
+from harness.names import ScriptedDNS
 from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Shared
 from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
 from service_precheck.targets import grammar
-from tests.helpers.attempts import Ask, probe
-from tests.helpers.errors import reports
-from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.names import ScriptedDNS
 from tests.net.dns.simulated import Set
 
 KEYS = "app:s3cret-word@"

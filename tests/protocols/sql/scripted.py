@@ -4,8 +4,8 @@ import ssl
 import struct
 from contextlib import suppress
 
-from tests.helpers.sockets import Behaviour, Connection, hang
-from tests.helpers.tls import Certificate
+from harness.sockets import Behaviour, Connection, hang
+from harness.tls import Certificate
 
 
 def refuse_service(connection: Connection) -> None:

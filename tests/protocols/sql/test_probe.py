@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.process import run
+from harness.attempts import Ask
+from harness.process import run
 
 pytestmark = pytest.mark.slow
 

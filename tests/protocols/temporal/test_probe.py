@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import pytest
 
+from harness.attempts import Ask
+from harness.errors import reports
+from harness.sockets import Server
 from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
 from service_precheck.targets import grammar
 from service_precheck.targets.groups import leaves
-from tests.helpers.attempts import Ask
-from tests.helpers.errors import reports
-from tests.helpers.sockets import Server
 from tests.protocols.grpc.scripted import Reply, Scripted, reply, status
 
 SERVING = reply(protobuf.number(1, 1))

@@ -6,17 +6,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from harness.attempts import Ask, probe
+from harness.errors import reports
+from harness.fixtures import Enter
+from harness.ports import free_port
+from harness.sockets import Behaviour, Connection, Server, close, hang
 from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Shared
 from service_precheck.protocols.zookeeper.client import ServerError
 from service_precheck.protocols.zookeeper.probe import znode
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask, probe
-from tests.helpers.errors import reports
-from tests.helpers.fixtures import Enter
-from tests.helpers.ports import free_port
-from tests.helpers.sockets import Behaviour, Connection, Server, close, hang
 
 SESSION = (7).to_bytes(8, "big") + (16).to_bytes(4, "big") + b"p" * 16
 

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.builders import applied, release, service, workload
+from harness.process import call
 from service_precheck.cli import lint
 from service_precheck.core.errors import UsageError
 from service_precheck.stack.inputs.manifests import read_stacks
-from tests.helpers.process import call
-from tests.stack.builders import applied, release, service, workload
 from tests.stack.inputs.trees import manifest, read, services, write
 
 

@@ -7,12 +7,12 @@ import json
 import pytest
 import yaml
 
+from harness.builders import service, shell, with_pod, workload
 from service_precheck.cli import lint
 from service_precheck.stack.inputs.documents import load
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.containers.resolved import MAX_VARIABLE_LENGTH, as_started
 from service_precheck.stack.model.objects.configs import Secret
-from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.inputs.trees import manifest, read, services, write
 
 HEAD = "apiVersion: v1\nkind: ConfigMap\n"

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.model.objects.base import RELEASES
-from tests.stack.builders import (
+from harness.builders import (
     Json,
     graph_of,
     service,
     verdicts,
     workload,
 )
+from service_precheck.stack.model.objects.base import RELEASES
 from tests.stack.inputs.trees import manifest
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from harness.builders import Json, service, with_pod, workload
 from service_precheck.cli import dispatch
-from tests.stack.builders import Json, service, with_pod, workload
 from tests.stack.inputs.trees import flux, manifest, read, write
 
 

@@ -10,11 +10,11 @@ from unittest.mock import Mock
 
 import pytest
 
+from harness.builders import service, shell, with_pod, workload
+from harness.process import CLI, run
 from service_precheck.cli import dispatch, graph, lint
 from service_precheck.core.errors import UsageError
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
-from tests.helpers.process import CLI, run
-from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.inputs.trees import read, services, write
 
 

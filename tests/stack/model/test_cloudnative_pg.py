@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 import yaml
 
+from harness.builders import Json, graph_of, pod, service, verdicts, workload
 from service_precheck.stack.model.needs.edges import needs
 from service_precheck.stack.model.needs.servers import server_of
 from service_precheck.stack.model.objects.configs import Secret
 from service_precheck.stack.model.producers.producer import PRODUCER_KINDS, kinds_for, producer
 from service_precheck.stack.model.routing.route import Route, route
 from service_precheck.stack.model.routing.selectors import servers
-from tests.stack.builders import Json, graph_of, pod, service, verdicts, workload
 from tests.stack.inputs.trees import manifest
 
 EXTRA = """managed: {services: {additional: [

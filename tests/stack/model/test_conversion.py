@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from harness.builders import Json, with_pod, workload
 from service_precheck.stack.model.api.containers import ContainerPort
 from service_precheck.stack.model.api.conversion import Expected, SchemaError
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.workloads import Workload
-from tests.stack.builders import Json, with_pod, workload
 
 CONTAINER = "spec.template.spec.containers[0]"
 

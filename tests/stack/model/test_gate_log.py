@@ -8,15 +8,15 @@ from pathlib import Path
 
 import pytest
 
+from harness.ports import free_port
+from harness.process import run
+from harness.sockets import Server, hang
 from service_precheck.core.causes import Cause
 from service_precheck.report.plain import Plain
 from service_precheck.stack.model.containers import gate_log
 from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.clients.causes import meaning
-from tests.helpers.ports import free_port
-from tests.helpers.process import run
-from tests.helpers.sockets import Server, hang
 from tests.report import states
 from tests.report.reading import written
 from tests.stack.why.asking import Fault, ask, expect

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from harness.builders import Json, graph_of, headless, service, three, with_pod, workload
 from service_precheck.stack.model.routing.faults import (
     LacksSvc,
     NoPods,
@@ -14,7 +15,6 @@ from service_precheck.stack.model.routing.faults import (
     UnknownPortName,
 )
 from service_precheck.stack.model.routing.route import Destination, Outside, Route, route
-from tests.stack.builders import Json, graph_of, headless, service, three, with_pod, workload
 
 
 def from_shop(host: str, port: int | str | None, *manifests: Json) -> Destination:

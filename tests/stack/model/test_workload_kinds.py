@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from harness.builders import Json, service, shell, with_pod, workload
+from harness.process import run
 from service_precheck.stack.model.objects import workload_kinds
-from tests.helpers.process import run
-from tests.stack.builders import Json, service, shell, with_pod, workload
 
 pytestmark = pytest.mark.slow
 

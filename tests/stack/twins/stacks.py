@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from tests.cluster.helpers import IMAGES, new
+from harness.cluster.helpers import IMAGES, new
 from tests.stack.snapshot import HOME, Json
 from tests.stack.twins import operators
 from tests.stack.twins.operators import ELSEWHERE, STABLE_HASH, condition, custom, owned

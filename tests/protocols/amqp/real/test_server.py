@@ -15,12 +15,12 @@ import pika
 import pika.exceptions
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.opening import opened
-from tests.helpers.process import Gate, run
-from tests.helpers.tls import Authority
-from tests.protocols.amqp.server import RabbitMQ
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.opening import opened
+from harness.process import Gate, run
+from harness.protocols.amqp.server import RabbitMQ
+from harness.tls import Authority
 
 pytestmark = pytest.mark.xdist_group("amqp")
 

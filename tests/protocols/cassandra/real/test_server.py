@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.opening import opened
+from harness.process import Gate
+from harness.protocols.cassandra.server import ADMIN, LOGINS, Cassandra, encryption
+from harness.tls import Authority
 from service_precheck.core.verdict import Verdict
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.opening import opened
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
 from tests.protocols.cassandra.driver import Driver
-from tests.protocols.cassandra.server import ADMIN, LOGINS, Cassandra, encryption
 
 pytestmark = [pytest.mark.xdist_group("cassandra"), pytest.mark.timeout(300)]
 

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.clickhouse import PASSWORD, ClickHouse
-from tests.helpers.facts import check_version
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
+from harness.attempts import Ask
+from harness.clickhouse import PASSWORD, ClickHouse
+from harness.facts import check_version
+from harness.process import Gate
+from harness.tls import Authority
 
 
 @pytest.fixture(scope="module")

@@ -16,12 +16,12 @@ from typing import Any
 import opensearchpy
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.fixtures import Enter
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
-from tests.helpers.webservers import Nginx
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.fixtures import Enter
+from harness.process import Gate
+from harness.tls import Authority
+from harness.webservers import Nginx
 from tests.protocols.elasticsearch.opensearch_security import SecuredOpenSearch
 
 pytestmark = [pytest.mark.xdist_group("opensearch-security"), pytest.mark.timeout(300)]

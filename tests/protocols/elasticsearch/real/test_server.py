@@ -13,21 +13,21 @@ from typing import Any
 import opensearchpy
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.fixtures import Enter
-from tests.helpers.opening import opened
-from tests.helpers.ports import free_port
-from tests.helpers.process import Gate, run
-from tests.helpers.tls import Authority
-from tests.helpers.webservers import Nginx
-from tests.protocols.elasticsearch.server import (
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.fixtures import Enter
+from harness.opening import opened
+from harness.ports import free_port
+from harness.process import Gate, run
+from harness.protocols.elasticsearch.server import (
     Elasticsearch5,
     Elasticsearch7,
     Elasticsearch8,
     Node,
     OpenSearch,
 )
+from harness.tls import Authority
+from harness.webservers import Nginx
 
 pytestmark = pytest.mark.xdist_group("elasticsearch")
 

@@ -12,13 +12,13 @@ from pathlib import Path
 import grpc
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.fixtures import Enter
-from tests.helpers.opening import opened
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
-from tests.protocols.grpc.server import GrpcServer
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.fixtures import Enter
+from harness.opening import opened
+from harness.process import Gate
+from harness.protocols.grpc.server import GrpcServer
+from harness.tls import Authority
 
 pytestmark = pytest.mark.xdist_group("grpc")
 

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.keycloak import Keycloak
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
-from tests.protocols.kafka.driver import Driver, Token
-from tests.protocols.kafka.server import Kafka, keystore
+from harness.attempts import Ask
+from harness.keycloak import Keycloak
+from harness.process import Gate
+from harness.protocols.kafka.driver import Driver, Token
+from harness.protocols.kafka.server import Kafka, keystore
+from harness.tls import Authority
 
 pytestmark = [pytest.mark.xdist_group("kafka"), pytest.mark.timeout(400)]
 

@@ -13,15 +13,15 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.opening import opened
+from harness.process import Gate
+from harness.protocols.kafka.driver import Driver
+from harness.protocols.kafka.server import Kafka, accepts, keystore
+from harness.sockets import Server, close
+from harness.tls import Authority
 from service_precheck.core.verdict import Verdict
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.opening import opened
-from tests.helpers.process import Gate
-from tests.helpers.sockets import Server, close
-from tests.helpers.tls import Authority
-from tests.protocols.kafka.driver import Driver
-from tests.protocols.kafka.server import Kafka, accepts, keystore
 
 pytestmark = pytest.mark.xdist_group("kafka")
 

@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.opening import opened
-from tests.helpers.process import Gate
-from tests.helpers.sockets import Server, close
-from tests.helpers.tls import Authority
-from tests.protocols.mongodb.server import MongoDB, client, writes
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.opening import opened
+from harness.process import Gate
+from harness.protocols.mongodb.server import MongoDB, client, writes
+from harness.sockets import Server, close
+from harness.tls import Authority
 
 pytestmark = pytest.mark.xdist_group("mongodb")
 

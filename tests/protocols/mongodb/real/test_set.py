@@ -10,15 +10,15 @@ from collections.abc import Callable, Iterator
 import pytest
 from pymongo.errors import OperationFailure, PyMongoError
 
-from tests.helpers.attempts import Ask
-from tests.helpers.daemon import Daemon
-from tests.helpers.fixtures import Enter
-from tests.helpers.netns import NetworkNamespace
-from tests.helpers.opening import opened
-from tests.helpers.ports import free_port
-from tests.helpers.process import Gate, need_cached
-from tests.helpers.sockets import Behaviour, Connection, Server
-from tests.protocols.mongodb.server import MongoDB, client, initiate, reads, writes
+from harness.attempts import Ask
+from harness.daemon import Daemon
+from harness.fixtures import Enter
+from harness.netns import NetworkNamespace
+from harness.opening import opened
+from harness.ports import free_port
+from harness.process import Gate, need_cached
+from harness.protocols.mongodb.server import MongoDB, client, initiate, reads, writes
+from harness.sockets import Behaviour, Connection, Server
 
 pytestmark = pytest.mark.xdist_group("mongodb")
 

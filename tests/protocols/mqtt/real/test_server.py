@@ -10,13 +10,13 @@ import pytest
 from paho.mqtt.client import Client
 from paho.mqtt.enums import CallbackAPIVersion
 
-from tests.helpers.attempts import Ask
-from tests.helpers.brokers import PASSWORD, USER, Mosquitto
-from tests.helpers.facts import check_version
-from tests.helpers.fixtures import Enter
-from tests.helpers.opening import opened
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
+from harness.attempts import Ask
+from harness.brokers import PASSWORD, USER, Mosquitto
+from harness.facts import check_version
+from harness.fixtures import Enter
+from harness.opening import opened
+from harness.process import Gate
+from harness.tls import Authority
 
 
 @contextmanager

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.tls import Authority
+from harness.attempts import Ask
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.tls import Authority
 from tests.protocols.databases import PASSWORD, java, opens, sqlalchemy_works
-from tests.protocols.mysql.mariadb import MariaDB
 
 pytestmark = pytest.mark.xdist_group("mysql")
 

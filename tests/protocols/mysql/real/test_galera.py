@@ -10,11 +10,11 @@ from typing import Any
 import pymysql
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.ports import free_port
-from tests.helpers.process import Gate
+from harness.attempts import Ask
+from harness.ports import free_port
+from harness.process import Gate
+from harness.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.checks import ACCOUNTS, inserts, not_ready, until
-from tests.protocols.mysql.mariadb import MariaDB
 
 # With these times, the cluster soon notices that a node does not reply. The function `galera` adds
 # the value of the last setting, `pc.wait_prim_timeout`. A node exits if it does not find its

@@ -15,14 +15,14 @@ from functools import partial
 import pymysql
 import pytest
 
+from harness.attempts import Ask, ask_auto, guessed, verdict_on
+from harness.netns import Etc, NetworkNamespace
+from harness.process import Gate
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import Hosts, MySQL
+from harness.tls import Authority
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt, Shared
-from tests.helpers.attempts import Ask, ask_auto, guessed, verdict_on
-from tests.helpers.netns import Etc, NetworkNamespace
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.mysql import Hosts, MySQL
 
 pytestmark = pytest.mark.xdist_group("mysql")
 

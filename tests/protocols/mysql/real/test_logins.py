@@ -13,14 +13,14 @@ from typing import Any
 import pymysql
 import pytest
 
+from harness.attempts import Ask
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import MySQL
+from harness.tls import Authority, Certificate
 from service_precheck import check, wait
 from service_precheck.protocols.mysql import tls as mysql_tls
 from service_precheck.protocols.mysql.client import MAX_RESULT_BYTES, Client
 from service_precheck.system import extras
-from tests.helpers.attempts import Ask
-from tests.helpers.tls import Authority, Certificate
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.mysql import MySQL
 from tests.protocols.mysql.pam import PermissivePam
 
 pytestmark = pytest.mark.xdist_group("mysql")

@@ -8,9 +8,9 @@ from contextlib import closing
 import pymysql
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.mysql import MySQL
+from harness.attempts import Ask
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import MySQL
 
 
 @pytest.fixture(scope="module", params=[MariaDB, MySQL])

@@ -13,15 +13,15 @@ from typing import Any
 import pymysql
 import pytest
 
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.fixtures import Enter
+from harness.process import Gate
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import MySQL
+from harness.tls import Authority
 from service_precheck.targets.options.security import USER_ALONE
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.fixtures import Enter
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
 from tests.protocols.mysql.checks import not_ready
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.mysql import MySQL
 
 pytestmark = pytest.mark.xdist_group("mysql")
 

@@ -16,12 +16,12 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.daemon import Daemon
-from tests.helpers.opening import opened
-from tests.helpers.process import Gate
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.mysql import MySQL
+from harness.attempts import Ask
+from harness.daemon import Daemon
+from harness.opening import opened
+from harness.process import Gate
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import MySQL
 
 pytestmark = pytest.mark.xdist_group("mysql")
 

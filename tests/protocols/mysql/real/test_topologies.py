@@ -12,11 +12,11 @@ from functools import partial
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.process import Gate
+from harness.attempts import Ask
+from harness.process import Gate
+from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import MySQL
 from tests.protocols.mysql.checks import ACCOUNTS, inserts, not_ready, until
-from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.mysql import MySQL
 
 pytestmark = pytest.mark.xdist_group("mysql")
 

@@ -16,14 +16,14 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from nats.aio.client import Client
 from nats.js import JetStreamContext
 
-from tests.helpers.attempts import Ask
-from tests.helpers.brokers import JETSTREAM, LOGIN, PASSWORD, USER, Nats, nats_cluster
-from tests.helpers.facts import check_version
-from tests.helpers.fixtures import Enter
-from tests.helpers.opening import opened
-from tests.helpers.ports import free_port
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
+from harness.attempts import Ask
+from harness.brokers import JETSTREAM, LOGIN, PASSWORD, USER, Nats, nats_cluster
+from harness.facts import check_version
+from harness.fixtures import Enter
+from harness.opening import opened
+from harness.ports import free_port
+from harness.process import Gate
+from harness.tls import Authority
 
 Start = Callable[..., Nats]
 Action = Callable[[JetStreamContext], Awaitable[object]]

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.tls import Authority
+from harness.attempts import Ask
+from harness.protocols.postgresql.server import HBA, PostgreSQL, works
+from harness.tls import Authority
 from tests.protocols.databases import PASSWORD, java, opens, sqlalchemy_works
-from tests.protocols.postgresql.server import HBA, PostgreSQL, works
 
 pytestmark = pytest.mark.xdist_group("postgresql")
 

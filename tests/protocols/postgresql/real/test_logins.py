@@ -13,13 +13,13 @@ from pathlib import Path
 import psycopg
 import pytest
 
+from harness.attempts import Ask
+from harness.process import Gate, need
+from harness.protocols.postgresql.server import HBA, PostgreSQL, works
+from harness.sockets import Server, hang, say
+from harness.tls import TLS, Authority
 from service_precheck.targets.options.security import USER_ALONE
 from service_precheck.targets.target import MAX_UNMASKED_LENGTH
-from tests.helpers.attempts import Ask
-from tests.helpers.process import Gate, need
-from tests.helpers.sockets import Server, hang, say
-from tests.helpers.tls import TLS, Authority
-from tests.protocols.postgresql.server import HBA, PostgreSQL, works
 from tests.protocols.rogue_servers import relay_to_postgresql
 
 pytestmark = pytest.mark.xdist_group("postgresql")

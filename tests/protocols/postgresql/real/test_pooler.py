@@ -11,13 +11,13 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.ports import free_port
-from tests.helpers.process import Gate
-from tests.protocols.postgresql.pgbouncer import PgBouncer
-from tests.protocols.postgresql.pgpool import pgpool
-from tests.protocols.postgresql.server import PostgreSQL, program, works
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.ports import free_port
+from harness.process import Gate
+from harness.protocols.postgresql.pgbouncer import PgBouncer
+from harness.protocols.postgresql.pgpool import pgpool
+from harness.protocols.postgresql.server import PostgreSQL, program, works
 
 pytestmark = pytest.mark.xdist_group("postgresql")
 

@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.process import Gate
-from tests.protocols.postgresql.server import PostgreSQL, works
+from harness.attempts import Ask
+from harness.process import Gate
+from harness.protocols.postgresql.server import PostgreSQL, works
 
 pytestmark = pytest.mark.xdist_group("postgresql")
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.protocols.postgresql.server import PostgreSQL, works
+from harness.attempts import Ask
+from harness.protocols.postgresql.server import PostgreSQL, works
 
 
 @pytest.fixture(scope="module")

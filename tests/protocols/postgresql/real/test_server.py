@@ -15,11 +15,11 @@ from collections.abc import Iterator
 import psycopg
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.process import CLI, run
-from tests.helpers.tls import Authority
-from tests.protocols.postgresql.server import PostgreSQL, program, works
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.process import CLI, run
+from harness.protocols.postgresql.server import PostgreSQL, program, works
+from harness.tls import Authority
 
 pytestmark = pytest.mark.xdist_group("postgresql")
 

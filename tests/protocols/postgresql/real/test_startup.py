@@ -8,6 +8,10 @@ from collections.abc import Callable, Iterator
 import psycopg
 import pytest
 
+from harness.attempts import Ask, verdict_on
+from harness.opening import opened
+from harness.process import Gate
+from harness.protocols.postgresql.server import PostgreSQL, works
 from service_precheck.core.errors import NotReady
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.stream import Stream
@@ -15,10 +19,6 @@ from service_precheck.protocols.postgresql import probe
 from service_precheck.system import clock
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.attempts import Ask, verdict_on
-from tests.helpers.opening import opened
-from tests.helpers.process import Gate
-from tests.protocols.postgresql.server import PostgreSQL, works
 
 pytestmark = pytest.mark.xdist_group("postgresql")
 

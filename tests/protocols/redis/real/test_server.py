@@ -14,17 +14,17 @@ from pathlib import Path
 import pytest
 import redis
 
+from harness.attempts import Ask
+from harness.facts import check_version
+from harness.fixtures import Enter
+from harness.netns import NetworkNamespace
+from harness.opening import opened
+from harness.ports import free_port
+from harness.process import Gate
+from harness.protocols.redis.server import Redis
+from harness.tls import Authority
 from service_precheck.targets.options.security import USER_ALONE
-from tests.helpers.attempts import Ask
-from tests.helpers.facts import check_version
-from tests.helpers.fixtures import Enter
-from tests.helpers.netns import NetworkNamespace
-from tests.helpers.opening import opened
-from tests.helpers.ports import free_port
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
 from tests.protocols.redis.checks import BOTH, rights, works, writes
-from tests.protocols.redis.server import Redis
 
 pytestmark = pytest.mark.xdist_group("redis")
 

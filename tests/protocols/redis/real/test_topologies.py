@@ -15,14 +15,14 @@ from redis.exceptions import RedisClusterException
 from redis.retry import Retry
 from redis.sentinel import Sentinel as SentinelClient
 
-from tests.helpers.attempts import Ask
-from tests.helpers.fixtures import Enter
-from tests.helpers.opening import opened
-from tests.helpers.ports import free_port
-from tests.helpers.process import Gate
-from tests.helpers.tls import Authority
+from harness.attempts import Ask
+from harness.fixtures import Enter
+from harness.opening import opened
+from harness.ports import free_port
+from harness.process import Gate
+from harness.protocols.redis.server import NAME, Redis, Sentinel, Valkey, cluster
+from harness.tls import Authority
 from tests.protocols.redis.checks import BOTH, rights, works, writes
-from tests.protocols.redis.server import NAME, Redis, Sentinel, Valkey, cluster
 
 pytestmark = pytest.mark.xdist_group("redis")
 

@@ -19,20 +19,20 @@ import urllib3
 from minio import MinioAdmin
 from minio.credentials.providers import AssumeRoleProvider, StaticProvider
 
+from harness.attempts import Ask, probe
+from harness.daemon import Daemon
+from harness.facts import check_version
+from harness.fixtures import Enter
+from harness.names import ScriptedDNS
+from harness.netns import NetworkNamespace
+from harness.opening import opened
+from harness.process import Gate, need_cached, run
+from harness.protocols.s3.server import PASSWORD, USER, MinIO, SeaweedFS, Store
+from harness.tls import Authority
 from service_precheck.net.attempt import Shared
 from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
-from tests.helpers.attempts import Ask, probe
-from tests.helpers.daemon import Daemon
-from tests.helpers.facts import check_version
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.netns import NetworkNamespace
-from tests.helpers.opening import opened
-from tests.helpers.process import Gate, need_cached, run
-from tests.helpers.tls import Authority
 from tests.net.dns.simulated import Set
-from tests.protocols.s3.server import PASSWORD, USER, MinIO, SeaweedFS, Store
 
 pytestmark = pytest.mark.xdist_group("s3")
 LOGIN = f"{USER}:{PASSWORD}@"

@@ -6,11 +6,11 @@ from queue import Queue
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.ports import free_port
-from tests.helpers.process import Gate, run
-from tests.helpers.sockets import Connection, Server, hang
-from tests.helpers.tls import Authority
+from harness.attempts import Ask
+from harness.ports import free_port
+from harness.process import Gate, run
+from harness.sockets import Connection, Server, hang
+from harness.tls import Authority
 from tests.protocols.sql.scripted import refuse_login, refuse_service, sql_server
 
 MSSQL = "mssql+pymssql://app:canary@{}/shop"

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.attempts import Ask
-from tests.helpers.firebird import PASSWORD, Firebird
-from tests.helpers.process import Gate, run
+from harness.attempts import Ask
+from harness.firebird import PASSWORD, Firebird
+from harness.process import Gate, run
 
 
 @pytest.fixture(scope="module")

@@ -12,16 +12,16 @@ from pathlib import Path
 
 import pytest
 
+from harness.attempts import Ask
+from harness.daemon import Daemon
+from harness.facts import check_version
+from harness.fixtures import Enter
+from harness.opening import opened
+from harness.ports import free_port
+from harness.process import Gate, need
+from harness.protocols.temporal.server import Temporal
+from harness.tls import Authority
 from service_precheck.net import protobuf
-from tests.helpers.attempts import Ask
-from tests.helpers.daemon import Daemon
-from tests.helpers.facts import check_version
-from tests.helpers.fixtures import Enter
-from tests.helpers.opening import opened
-from tests.helpers.ports import free_port
-from tests.helpers.process import Gate, need
-from tests.helpers.tls import Authority
-from tests.protocols.temporal.server import Temporal
 
 pytestmark = pytest.mark.xdist_group("temporal")
 

@@ -17,18 +17,18 @@ from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.security import make_digest_acl
 
+from harness.attempts import Ask, probe
+from harness.facts import check_version
+from harness.fixtures import Enter
+from harness.names import ScriptedDNS
+from harness.opening import opened
+from harness.process import Gate
+from harness.protocols.zookeeper.server import Ensemble, ZooKeeper, later_release
+from harness.sockets import Connection, Server
+from harness.tls import Authority
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
-from tests.helpers.attempts import Ask, probe
-from tests.helpers.facts import check_version
-from tests.helpers.fixtures import Enter
-from tests.helpers.names import ScriptedDNS
-from tests.helpers.opening import opened
-from tests.helpers.process import Gate
-from tests.helpers.sockets import Connection, Server
-from tests.helpers.tls import Authority
 from tests.net.dns.simulated import Set
-from tests.protocols.zookeeper.server import Ensemble, ZooKeeper, later_release
 
 pytestmark = pytest.mark.xdist_group("zookeeper")
 

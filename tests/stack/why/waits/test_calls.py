@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.stack.builders import service
+from harness.builders import service
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import ask, causes
 from tests.stack.why.releases import apply, kustomization

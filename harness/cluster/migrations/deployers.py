@@ -1,0 +1,119 @@
+"""Release the migrations example with Helm or with Flux, as its guide describes."""
+
+from __future__ import annotations
+
+import shutil
+import signal
+from collections.abc import Callable
+from pathlib import Path
+from typing import Protocol
+
+import yaml
+
+from harness.cluster.helpers import EXAMPLES, IMAGES, TIMEOUT_SECONDS, Namespace, until
+from harness.cluster.migrations.versions import EXAMPLE
+from harness.fixtures import Enter
+from harness.guides import commands, guide
+from harness.process import Gate
+from service_precheck.core.project import DEFAULT_IMAGE
+from tools.cluster.flux import Flux
+from tools.cluster.settings import BIN, kubeconfig
+
+
+class Deployer(Protocol):
+    """A tool that releases the shop."""
+
+    def release(self, version: int) -> None:
+        """Begin to release a version."""
+
+    def roll_back(self) -> None:
+        """Begin to return to the previous version."""
+
+    def wait_for_success(self) -> None:
+        """Wait until the tool reports that the release has succeeded."""
+
+    def wait_for_failure(self) -> None:
+        """Wait until the tool reports that the release has failed."""
+
+
+def with_test_image(manifest: Path) -> str:
+    """Return the text of a manifest, with the name that the gate's image has in the tests."""
+    text = manifest.read_text()
+    return text.replace(f"image: {DEFAULT_IMAGE}", f"image: {IMAGES['service-precheck']}")
+
+
+class HelmDeployer:
+    """Runs the guide's two commands, on a copy of the chart in `folder`."""
+
+    def __init__(self, namespace: Namespace, folder: Path, enter: Enter) -> None:
+        self._namespace = namespace
+        self._folder = folder
+        self._enter = enter
+        shown = commands(guide("migrations"))
+        self._upgrade, self._rollback = (words for program, *words in shown if program == "helm")
+        shutil.copytree(EXAMPLE / "chart", folder / "chart")
+        for template in folder.glob("chart/templates/*"):
+            template.write_text(with_test_image(template))
+
+    def release(self, version: int) -> None:
+        self._start([word.replace("shop:1", f"shop:{version}") for word in self._upgrade])
+
+    def roll_back(self) -> None:
+        self._start(self._rollback)
+
+    def wait_for_success(self) -> None:
+        done = self._helm.wait(TIMEOUT_SECONDS)
+        assert done.status == 0, done.stderr
+
+    def wait_for_failure(self) -> None:
+        # Helm would wait for its whole timeout. An interruption also marks the release as failed.
+        self._helm.signal(signal.SIGTERM)
+        assert "UPGRADE FAILED" in self._helm.wait(TIMEOUT_SECONDS).stderr
+
+    def _start(self, words: list[str]) -> None:
+        helm = self._namespace.cluster.inside(str(BIN / "helm"))
+        helm += [f"--kubeconfig={kubeconfig('admin')}", f"--namespace={self._namespace.name}"]
+        self._helm = self._enter(Gate(*words, command=helm, cwd=self._folder))
+
+
+def repository(version: int) -> dict[str, str]:
+    """Return the files that the guide commits for a version, by name."""
+    files = {path.name: with_test_image(path) for path in (EXAMPLE / "flux").iterdir()}
+    kustomization = files["kustomization.yaml"]
+    files["kustomization.yaml"] = kustomization.replace('newTag: "1"', f'newTag: "{version}"')
+    return files
+
+
+class FluxDeployer:
+    """Publishes revisions for the Kustomization of the Flux guide. The caller must delete it."""
+
+    def __init__(
+        self, flux: Flux, namespace: Namespace, files: Callable[[int], dict[str, str]] = repository
+    ) -> None:
+        self._flux = flux
+        self._namespace = namespace
+        self._files = files
+        self._history: list[int] = []
+        source, kustomization = yaml.safe_load_all((EXAMPLES / "flux/flux.yaml").read_text())
+        kustomization["spec"]["targetNamespace"] = namespace.name
+        namespace.apply(source, kustomization)
+
+    def release(self, version: int) -> None:
+        self._history.append(version)
+        self._flux.publish(self._namespace.name, "shop", self._revision(), self._files(version))
+
+    def roll_back(self) -> None:
+        self.release(self._history[-2])
+
+    def wait_for_success(self) -> None:
+        until(lambda: f"Applied revision: {self._revision()}" in self._message(), self._message)
+
+    def wait_for_failure(self) -> None:
+        until(lambda: "status: 'Failed'" in self._message(), self._message)
+
+    def _revision(self) -> str:
+        return f"main@sha1:{len(self._history):040x}"
+
+    def _message(self) -> str:
+        message = '--output=jsonpath={.status.conditions[?(@.type=="Ready")].message}'
+        return self._namespace.kubectl("get", "kustomization/shop", message)

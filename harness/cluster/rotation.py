@@ -1,0 +1,56 @@
+"""PostgreSQL, and applications whose Secrets have an outdated password."""
+
+from __future__ import annotations
+
+from harness.cluster.helpers import Namespace, Object, new
+from harness.cluster.workloads import workload
+from service_precheck.arguments import WAIT_FOR
+from tools.cluster.images import REGISTRY
+
+SERVICES = f"{REGISTRY}/services:1"
+OLD_PASSWORD, PASSWORD = "kq7-outdated-x2w", "kq7-canary-x2w"
+POSTGRES = """
+initdb --pgdata=/tmp/data --encoding=UTF8 --auth-local=trust --auth-host=scram-sha-256 --no-sync
+echo 'host all all all scram-sha-256' >>/tmp/data/pg_hba.conf
+exec postgres -D /tmp/data -h '*' -k /tmp
+"""
+PSQL = ("exec", "deployment/postgres", "--", "psql", "--host=/tmp", "--user=postgres", "-c")
+
+
+def server(name: str, port: int, script: str) -> list[Object]:
+    """Return the Deployment and the Service of a server that runs as the user `postgres`."""
+    container = {
+        "name": name,
+        "image": SERVICES,
+        "command": ["setpriv", "--reuid=postgres", "sh", "-ec", script],
+        "readinessProbe": {"tcpSocket": {"port": port}, "periodSeconds": 1},
+    }
+    service = new("Service", name, spec={"selector": {"app": name}, "ports": [{"port": port}]})
+    return [workload("Deployment", name, container), service]
+
+
+def start_postgres(namespace: Namespace) -> None:
+    """Start the server `postgres` with the user `app`."""
+    namespace.apply(*server("postgres", 5432, POSTGRES))
+    namespace.wait_ready()
+    namespace.kubectl(*PSQL, f"CREATE USER app PASSWORD '{PASSWORD}'")
+
+
+def secret(name: str, password: str) -> Object:
+    """Return a Secret with the URL of the database."""
+    url = f"postgresql://app:{password}@postgres/postgres"
+    return new("Secret", name, stringData={"DATABASE_URL": url})
+
+
+def client(name: str, secret_name: str, targets: str = "") -> Object:
+    """Return a Deployment that logs in at its start, and exits if that fails."""
+    container = {
+        "name": "app",
+        "image": SERVICES,
+        "command": ["sh", "-ec", 'psql "$DATABASE_URL" -c ""; touch /tmp/ready; sleep infinity'],
+        "envFrom": [{"secretRef": {"name": secret_name}}],
+        "readinessProbe": {"exec": {"command": ["cat", "/tmp/ready"]}, "periodSeconds": 1},
+    }
+    deployment = workload("Deployment", name, container)
+    deployment["spec"]["template"]["metadata"]["annotations"] = {WAIT_FOR: targets}
+    return deployment

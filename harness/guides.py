@@ -1,0 +1,32 @@
+"""Read the examples on the pages of the documentation, so that tests can run them."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from pathlib import Path
+
+ROOT = Path(__file__).parents[1]
+DOCS = ROOT / "docs"
+
+
+def guide(name: str) -> str:
+    """Return the text of a guide."""
+    return (DOCS / "guides" / f"{name}.md").read_text()
+
+
+def section(page: str, heading: str) -> str:
+    """Return the text from a heading of the second level to the next one."""
+    _, found, rest = page.partition(f"\n## {heading}\n")
+    assert found, heading
+    return rest.partition("\n## ")[0]
+
+
+def blocks(page: str, language: str) -> list[str]:
+    """Return the page's blocks of code in one language."""
+    return re.findall(rf"^```{language}\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
+
+
+def commands(page: str) -> list[list[str]]:
+    """Return the words of each line in the page's blocks of shell."""
+    return [shlex.split(line) for block in blocks(page, "sh") for line in block.splitlines()]

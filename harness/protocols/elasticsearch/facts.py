@@ -1,0 +1,18 @@
+"""Facts about Elasticsearch, used by the tests that run for every protocol."""
+
+from __future__ import annotations
+
+from harness.facts import Facts, MutatedReply
+
+FACTS = Facts(
+    tested=("OpenSearch 2.19", "Elasticsearch 5.6", "Elasticsearch 7.17", "Elasticsearch 8.19"),
+    speaks="http",
+    mutated_replies={
+        "elasticsearch": (
+            MutatedReply(b'"status":"green"', b'"status":"red"  ', "not-ready"),
+            MutatedReply(b'"number_of_nodes":1', b'"number_of_nodes":0', "too-few"),
+            MutatedReply(b'"state":"open"', b'"state":"close"', "protocol"),
+        )
+    },
+    uses_path=True,
+)

@@ -1,0 +1,13 @@
+"""Facts about etcd, used by the tests that run for every protocol."""
+
+from __future__ import annotations
+
+from harness.facts import Facts, MutatedReply
+
+FACTS = Facts(
+    tested=("etcd 3.4", "etcd 3.6"),
+    speaks="grpc",
+    mutated_replies={
+        "etcd": (MutatedReply(b"\x18\x02 \x02 \x01", b"\x18\x02 \x02 \x00", "missing-object"),)
+    },
+)

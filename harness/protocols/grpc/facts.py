@@ -1,0 +1,12 @@
+"""Facts about gRPC, used by the tests that run for every protocol."""
+
+from __future__ import annotations
+
+from harness.facts import Facts, MutatedReply
+
+FACTS = Facts(
+    tested=("grpcio 1.85",),
+    mutated_replies={
+        "grpc": (MutatedReply(b"\x00\x02\x08\x01", b"\x00\x02\x08\x02", "not-ready"),)
+    },
+)

@@ -1,0 +1,17 @@
+"""Facts about InfluxDB, used by the tests that run for every protocol."""
+
+from __future__ import annotations
+
+from harness.facts import Facts, MutatedReply
+
+FACTS = Facts(
+    tested=("InfluxDB 1.6",),
+    mutated_replies={
+        "influxdb": (
+            MutatedReply(b"204 No Content", b"503 No Content", "not-ready"),
+            MutatedReply(b"404 Not Found", b"503 Not Found", "not-ready"),
+        )
+    },
+    user_alone=True,
+    uses_path=True,
+)

@@ -1,0 +1,10 @@
+"""Facts about Kafka, used by the tests that run for every protocol."""
+
+from __future__ import annotations
+
+from harness.facts import Facts, MutatedReply
+
+FACTS = Facts(
+    tested=("Kafka 4.4",),
+    mutated_replies={"kafka": (MutatedReply(b"v=", b"v=A", "protocol"),)},
+)

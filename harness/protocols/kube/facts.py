@@ -1,0 +1,12 @@
+"""Facts about Kubernetes, used by the tests that run for every protocol."""
+
+from __future__ import annotations
+
+from harness.facts import Facts, MutatedReply
+
+FACTS = Facts(
+    tested=("Kubernetes 1.34",),
+    mutated_replies={
+        "kube": (MutatedReply(b'"type":"Complete"', b'"type":"Complexe"', "not-ready"),)
+    },
+)

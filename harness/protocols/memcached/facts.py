@@ -1,0 +1,10 @@
+"""Facts about memcached, for the shared tests."""
+
+from harness.facts import Facts, MutatedReply
+
+FACTS = Facts(
+    tested=("memcached 1.6",),
+    mutated_replies={
+        "memcached": (MutatedReply(b"END", b"SERVER_ERROR backend failure", "not-ready"),)
+    },
+)

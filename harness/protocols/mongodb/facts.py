@@ -1,0 +1,20 @@
+"""Facts about MongoDB, used by the tests that run for every protocol."""
+
+from __future__ import annotations
+
+from harness.facts import Facts, MutatedReply
+
+FACTS = Facts(
+    tested=("MongoDB 8.0",),
+    # A login hashes the password 10,000 to 15,000 times. The gate loads OpenSSL (`_hashlib`) for
+    # this.
+    mutated_replies={
+        "mongodb": (
+            MutatedReply(b"isWritablePrimary\x00\x01", b"isWritablePrimary\x00\x00", "starting"),
+            MutatedReply(b"rs0", b"rs1", "missing-object"),
+            MutatedReply(b"v=f", b"v=g", "protocol"),
+        )
+    },
+    user_alone=True,
+    uses_path=True,
+)

@@ -1,0 +1,12 @@
+"""Facts about S3 and compatible stores, used by the tests that run for every protocol."""
+
+from __future__ import annotations
+
+from harness.facts import Facts, MutatedReply
+
+FACTS = Facts(
+    tested=("MinIO 2025", "SeaweedFS 4.09"),
+    speaks="http",
+    mutated_replies={"s3": (MutatedReply(b"<Key>", b"<Kex>", "missing-object"),)},
+    uses_path=True,
+)

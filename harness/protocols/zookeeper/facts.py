@@ -1,0 +1,13 @@
+"""Facts about ZooKeeper, used by the tests that run for every protocol."""
+
+from __future__ import annotations
+
+from harness.facts import Facts, MutatedReply
+
+FACTS = Facts(
+    tested=("ZooKeeper 3.8", "ZooKeeper 3.9"),
+    mutated_replies={
+        "zookeeper": (MutatedReply(b"Mode: standalone", b"Mode: follower\n\n", "not-ready"),)
+    },
+    uses_path=True,
+)

@@ -1,7 +1,0 @@
-"""Facts about HTTP, used by the tests that run for every protocol."""
-
-from __future__ import annotations
-
-from tests.helpers.facts import Facts
-
-FACTS = Facts(user_alone=True, uses_path=True)

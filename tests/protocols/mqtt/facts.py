@@ -1,9 +1,0 @@
-"""Facts about MQTT, for the shared tests."""
-
-from tests.helpers.facts import Facts, MutatedReply
-
-FACTS = Facts(
-    tested=("Mosquitto 2.0",),
-    mutated_replies={"mqtt": (MutatedReply(b"\x20\x02\0\0", b"\x20\x02\0\x05", "auth-refused"),)},
-    user_alone=True,
-)
