@@ -9,7 +9,7 @@ from itertools import product
 from pathlib import Path
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from service_precheck.core.causes import Cause
@@ -859,6 +859,7 @@ def truth(text: str, up: list[bool]) -> bool:
 @given(
     TREES, st.fixed_dictionaries({name: st.lists(TIMES, max_size=5).map(sorted) for name in NAMES})
 )
+@example("not(x://c)", {"c": [0.0, 0.56]})
 def test_any_group_with_any_changes(text: str, changes: dict[str, list[float]]) -> None:
     """The gate opens only if the group was ready within the last second.
 
@@ -884,7 +885,9 @@ def test_any_group_with_any_changes(text: str, changes: dict[str, list[float]]) 
             assert possible(outcome.waited - 1.01, outcome.waited)
         if possible(100.0, 100.0):
             assert outcome.status == ExitStatus.OPEN
-            assert outcome.waited <= last + 2 * (0.02 * last + 0.05) + 0.01
+            # Below `not`, the gate waits for a server that answers, and so it pauses longer.
+            pause = min(1.0, max(0.25, 0.1 * last)) if "not(" in text else 0.02 * last + 0.05
+            assert outcome.waited <= last + 2 * pause + 0.01
 
 
 def test_many_targets_share_a_rate(sim: Simulation) -> None:
