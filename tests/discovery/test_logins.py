@@ -146,7 +146,7 @@ DOUBTS = {
     f"{PG} | DB_SSL_CA=-----BEGIN CERTIFICATE-----": ("the TLS setting DB_SSL_CA", ""),
     f"{PG} | DB_SSL_CERT=/ca": ("the TLS setting DB_SSL_CERT", ""),
     f"{PG} | DB_SSL_VERIFY=true": ("the TLS setting DB_SSL_VERIFY", ""),
-    f"DB_URL={SHOP}?sslcrl=/a": ("?sslcrl=", "postgresql://db:5432#user=NAME"),
+    f"DB_URL={SHOP}?sslcrl=/a": ("?sslcrl=", "postgresql://db:5432/DATABASE#user=NAME"),
     f"DB_URL={SHOP}?ssl_ciphers=x": ("?ssl_ciphers=", ""),
     "DB_URL=mongodb://${USER}:${PASSWORD}@db": ("placeholder", ""),
     'PGHOST=db | PGUSER=app | PGPASSWORD="pw"': ("in quotes", ""),
@@ -252,7 +252,7 @@ def test_several_logins_for_one_server(other: str) -> None:
 @pytest.mark.parametrize(
     "settings",
     [
-        "REDIS_HOST=kv | REDIS_PASSWORD=pw\n",
+        "REDIS_HOST=kv | REDIS_PASSWORD=p\nw",
         f"DB_URL={SHOP}?target_session_attrs=x",
         "DB_URL=mssql+nothing://a:b@db",
     ],
@@ -315,6 +315,14 @@ def test_a_named_connection_replaces_the_guess() -> None:
     found = nodes(settings, "auto#login", "env(DB_HOST)#role=primary")
     cache = "redis://:pw@kv:6379/#timeout=1m#on-timeout=start"
     assert [node.spelled() for node in found] == [f"{SHOP}#role=primary", cache]
+
+
+@pytest.mark.parametrize("other", ["app:pw@db/test", "report:pw2@db/shop"])
+def test_a_named_connection_keeps_other_logins_to_its_server(other: str) -> None:
+    """Otherwise, following a hint about one database or user would drop the check of the other."""
+    settings = f"DATABASE_URL=postgres://app:pw@db/shop | OTHER_URL=postgres://{other}"
+    _, guessed = nodes(settings, "auto#login", "env(OTHER_URL)#database=postgres")
+    assert guessed.spelled().startswith("postgresql://app:pw@db:5432/shop#")
 
 
 def test_a_file(tmp_path: Path) -> None:

@@ -49,13 +49,14 @@ class Findings(NamedTuple):
 def search(
     settings: Settings,
     ignored: tuple[str, ...],
-    explicit: Collection[_Place],
+    explicit: Collection[_Place | str],
     pod: Collection[str] | None,
 ) -> Findings:
     """Return the backing services in some settings. This raises no errors.
 
-    `ignored` has the patterns of `#ignore=`, and `explicit` the hosts and ports of the written
-    targets. `pod` has the name and the addresses of the application's pod, or is None outside one.
+    `ignored` has the patterns of `#ignore=`, and `explicit` the hosts with their ports, or the
+    settings, that written targets replace. `pod` has the name and the addresses of the
+    application's pod, or is None outside one.
     """
     guesses: list[Guess] = []
     skipped = {}
@@ -63,7 +64,7 @@ def search(
         try:
             for addresses in _by_server(servers_for_auto(settings, name)):
                 guess = Guess(_wanted(name, addresses, ignored, pod), (name,))
-                if not guess.places.isdisjoint(explicit):
+                if shown(name) in explicit or not guess.places.isdisjoint(explicit):
                     raise Skip("an explicit target replaces it")
                 _add(guess, guesses)
         except Skip as reason:

@@ -68,7 +68,7 @@ def discover(
     `has_timeout` means that the whole wait has a timeout, which replaces the default ones.
     """
     targets = (leaf for node in written if not is_auto(node) for leaf in leaves(node))
-    explicit = {(one_spelling(host), port) for target in targets for host, port in target.hosts}
+    explicit = {part for target in targets for part in _replaced_by(target, auto)}
     settings = Settings({**(files or {}), **environment})
     found = guesses.search(settings, auto[IGNORE], explicit, pod)
     nodes = []
@@ -78,6 +78,14 @@ def discover(
         for share, node in built or [(guess, inferred.without_login(guess.addresses))]:
             nodes.append(_finished(node, share, auto, has_timeout))
     return Discovery(tuple(nodes), found.skipped, settings.service_links)
+
+
+def _replaced_by(target: Target, auto: Target) -> Iterable[tuple[str, int | None] | str]:
+    """Return the servers or the settings that a written target takes away from `auto`."""
+    if auto[LOGIN] and target.inference:
+        # Other settings may name further users or databases on the same server.
+        return target.inference.settings
+    return [(one_spelling(host), port) for host, port in target.hosts]
 
 
 def settings_behind(node: Node) -> tuple[str, ...]:
