@@ -70,6 +70,13 @@ def test_the_remedy_comes_before_the_way_out(form: str, dead: dict[str, str]) ->
     assert second.endswith("add #ignore=REDIS_URL to auto")
 
 
+def test_a_url_with_a_line_break(dead: dict[str, str]) -> None:
+    """The gate checks the server, but the application's driver may reject the URL."""
+    done = call("check", "auto", env={"REDIS_URL": f"{dead['REDIS_URL']}\n"})
+    assert "[refused]" in done.stdout
+    assert "REDIS_URL ends with a line break" in done.stderr
+
+
 @pytest.mark.parametrize("name", ["MEILI_HOST", "INFLUXDB_URL", "ES_URL", "CLICKHOUSE_URL"])
 @pytest.mark.parametrize("status", [401, 404, 502, 503, 504])
 def test_a_proxy_for_http(name: str, status: int, web: ScriptedHTTP) -> None:

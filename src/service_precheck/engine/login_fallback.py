@@ -52,9 +52,9 @@ def _probe(target: Target, attempt: Attempt) -> Verdict:
 def _line_break_hint(target: Target) -> str:
     """Return a hint if the password ends with a line break, which nobody sees in a variable."""
     name = target[PASSWORD_ENV] if target.has(PASSWORD_ENV) else ""
-    if not os.environ.get(name, "").endswith("\n"):
+    if not os.environ.get(name, target.password.reveal()).endswith("\n"):
         return ""
-    return f"the password in {name} ends with a line break; {ECHO_ADDS_LINE_BREAK}"
+    return f"the password ends with a line break; {ECHO_ADDS_LINE_BREAK}"
 
 
 def _probe_without_login(target: Target, attempt: Attempt, obstacle: Verdict) -> Verdict:

@@ -14,6 +14,7 @@ from service_precheck.system.files import read_bytes
 from service_precheck.targets.auto import FILE, merged
 from service_precheck.targets.building.guessed import Discovery, discover, settings_behind
 from service_precheck.targets.groups import Group, is_auto
+from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
 from service_precheck.targets.target import OPTIONAL
 
 MAX_FILE_BYTES = 256 * 1024
@@ -60,6 +61,11 @@ def expand(
     notes = []
     for node in found.targets:
         notes.append(f"found {node.name} in {', '.join(settings_behind(node))}")
+        # Some drivers remove it, as the gate does from an address. Others fail.
+        broken = (
+            name for name in settings_behind(node) if environment.get(name, "").endswith("\n")
+        )
+        notes += [f"{name} ends with a line break; {ECHO_ADDS_LINE_BREAK}" for name in broken]
     notes += [f"skipped {name}: {reason}" for name, reason in found.skipped.items()]
     del notes[MAX_NOTES:]
     members = [node for node in root.members if not is_auto(node)]

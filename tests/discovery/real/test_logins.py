@@ -73,8 +73,11 @@ def test_a_password_with_a_line_break() -> None:
         server.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
         variables = login("POSTGRES", server.address, PASSWORD=f"{PASSWORD}\n")
         written = f"postgresql://app@{server.address}/postgres#password-env=POSTGRES_PASSWORD"
-        assert "ends with a line break" in run("check", written, command=CLI, env=variables).stdout
-        assert "ends with a line break" in run("auto#login", env=variables).stderr
+        place = f"host=127.0.0.1 port={server.port} dbname=postgres user=app"
+        assert not works(f"{place} password='{PASSWORD}\n'")
+        for target in (written, "auto#login", "env(POSTGRES_HOST)"):
+            done = run("check", target, command=CLI, env=variables)
+            assert (done.status, "hint: the password ends with a line" in done.stdout) == (1, True)
 
 
 def test_postgresql_with_a_false_certificate(authority: Authority) -> None:

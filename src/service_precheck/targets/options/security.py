@@ -206,11 +206,11 @@ def _credential_errors(
         yield USER_ALONE
     if not user.isprintable():
         yield InvalidInput("the user contains a character that is not printable", "remove it")
-    if target.password.reveal().endswith("\n"):
-        yield InvalidInput(
-            f"the password ends with a line break ({ECHO_ADDS_LINE_BREAK})", "remove it"
-        )
-    elif not target.password.reveal().isprintable():
+    password = target.password.reveal()
+    if target.inference:
+        # The application would send the line break, so the gate does, too, and explains the result.
+        password = password.removesuffix("\n")
+    if not password.isprintable():
         yield InvalidInput(
             "the password contains a line break or another character that is not printable",
             "pass it with #password-env=NAME, or remove the character if it does not belong there",
