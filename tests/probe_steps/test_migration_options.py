@@ -230,7 +230,7 @@ def test_the_folder_of_another_machine_is_not_read() -> None:
         (f"{DATABASE}#migration-table=history", "has no effect without a migration to wait for"),
         (
             f"{DATABASE}#migration=42",
-            "add #migration-tool=flyway or liquibase or golang-migrate or",
+            "needs #migration-tool=.*guides/migrations",
         ),
         (f"{DATABASE}#migration=1{TRUSTING}", "does not work with Alembic"),
         (f"{DATABASE}#migration=a#migration-tool=alembic", "does not work with Alembic"),

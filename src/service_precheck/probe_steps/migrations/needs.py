@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
+from service_precheck.core.project import documentation
 from service_precheck.targets.options.schema import MIGRATION, MIGRATION_DIR
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import ValueKind, choice
@@ -52,7 +53,7 @@ def read_needs(target: Target) -> NeededMigrations:
         ids += files.ids
         revisions += files.revisions
         baselines += files.baselines
-    # `_check_text` requires a tool or a folder.
+    # `check_options` requires a tool or a folder.
     assert tool
     if error := next(_errors_for(tool, target), None):
         raise UsageError(error)
@@ -68,7 +69,7 @@ def read_needs(target: Target) -> NeededMigrations:
     )
 
 
-def _check_text(target: Target) -> Iterator[InvalidInput]:
+def check_options(target: Target) -> Iterator[InvalidInput]:
     """Yield the errors in the options. The tool must be known here, to check its ids.
 
     An empty database shows the tool only when the first migration runs, which is too late.
@@ -80,13 +81,12 @@ def _check_text(target: Target) -> Iterator[InvalidInput]:
         return
     elif target[ON_UNKNOWN_REVISION]:
         yield from _errors_for_alembic(target)
-    elif ids := target[MIGRATION]:
-        names = [name for name, tool in BY_NAME.items() if all(map(tool.accepts, ids))]
+    elif target[MIGRATION]:
         advice = (
-            f"add #migration-tool={' or '.join(names)}; "
-            "for any other tool, replace the options for migrations with #column=TABLE.COLUMN"
+            f"take the target for your tool from {documentation('guides/migrations')}; "
+            "for any tool, you can replace the options for migrations with #column=TABLE.COLUMN"
         )
-        yield InvalidInput("#migration= needs the name of the migration tool", advice)
+        yield InvalidInput("#migration= needs #migration-tool=", advice)
     elif target[MIGRATION_TABLE]:
         problem = "#migration-table= has no effect without a migration to wait for"
         yield InvalidInput(problem, "remove #migration-table=")
@@ -151,7 +151,7 @@ ON_UNKNOWN_REVISION = Option(
     "",
 )
 MIGRATION_OPTIONS = (
-    MIGRATION.replace(check=_check_text),
+    MIGRATION.replace(check=check_options),
     MIGRATION_DIR.replace(read_files=read_needs),
     MIGRATION_TOOL,
     MIGRATION_TABLE,

@@ -16,6 +16,7 @@ from service_precheck.arguments import (
 )
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
 from service_precheck.core.runtime import Runtime
+from service_precheck.probe_steps.migrations.needs import check_options
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import GATES, annotated_targets, is_injected
 from service_precheck.stack.model.objects.stack import once_per_instance
@@ -230,7 +231,9 @@ class _Reader:
                 continue
             try:
                 incomplete.append(read_template(text.strip()))
-                found = errors_in(incomplete[-1], variables)
+                found = errors_in(incomplete[-1], variables) or _in_migrations(
+                    incomplete[-1], variables
+                )
             except UsageError as error:
                 found = list(error.errors)
             errors += (for_display(error, text, place) for error in found)
@@ -379,7 +382,7 @@ def _may_be_host(variable: Variable) -> bool:
 
 
 def _hidden_url(template: Template, variables: Variables) -> list[tuple[str, Target]]:
-    """Return the variable and the options of `env(URL)#migration=42`, if the URL is unknown."""
+    """Return the variable and the options of `env(URL)#column=a.b`, if the URL is unknown."""
     name = template.whole_variable if isinstance(template, TargetTemplate) else ""
     # MySQL has the same options for migrations.
     if name in variables.unknown and (scheme := schemes.built_in("postgresql")):
@@ -387,6 +390,16 @@ def _hidden_url(template: Template, variables: Variables) -> list[tuple[str, Tar
             given = read_options(template.options, scheme, variables)
             return [(name, Target(scheme, host=f"env({name})", bare=True, given=given))]
     return []
+
+
+def _in_migrations(template: Template, variables: Variables) -> list[InvalidInput]:
+    """Return the errors in the options for migrations, which do not depend on the unknown URL."""
+    errors: list[InvalidInput] = []
+    for part in walk(template):
+        if not any(option.variables for option in part.options):
+            for _, target in _hidden_url(part, variables):
+                errors += (error._replace(member=part.written) for error in check_options(target))
+    return errors
 
 
 def _unset_secrets(entry: _Entry, variables: Variables) -> Iterator[InvalidInput]:
