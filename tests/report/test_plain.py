@@ -22,7 +22,7 @@ from tests.report.states import group, leaf, unchecked
 
 # A closed port of 127.0.0.1 gets a hint if the tests run in a container.
 REMOTE = "127.0.0.2"
-ADVICE = "  precheck exits with status 124. What to do: precheck help"
+ADVICE = "  service-precheck exits with status 124. What to do: precheck help"
 
 
 @pytest.mark.slow
@@ -263,7 +263,8 @@ def test_end_repeats_only_what_is_long_ago(monkeypatch: pytest.MonkeyPatch) -> N
         leaf("b", Cause.FORBIDDEN, "b refused", hint="ask c"),
     )
     outcome = Outcome(ExitStatus.TIMED_OUT, 60.0, blocked)
-    end = ["gave up after 1 min: a and b are not ready", f"{ADVICE} refused forbidden"]
+    advice = "  precheck exits with status 124. What to do: precheck help refused forbidden"
+    end = ["gave up after 1 min: a and b are not ready", advice]
 
     def use(report: Plain) -> None:
         nonlocal now

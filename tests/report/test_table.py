@@ -105,13 +105,13 @@ def test_heads_are_above_short_times() -> None:
 
 
 def test_long_name_leaves_room_for_reasons() -> None:
-    """The table cuts a long name only if a reason needs the room."""
+    """The table shortens a long name only if a reason needs the room."""
     name = "https://api.shop.example/a/long/path"
     seen = "GET /a/long/path returned 503, expected 2xx"
     row = frame((leaf(name, Cause.NOT_READY, seen),), 100)[2]
-    assert row == f"• waiting https://api.shop.example/a/long/…  12 s  <1 s  {seen}"
+    assert row == f"• waiting api.shop.example/a/long/path       12 s  <1 s  {seen}"
     row = frame((leaf(name, Cause.NOT_READY, seen * 2),), 100)[2]
-    assert row.startswith("• waiting https://api.shop.example/a/lo…  12 s  <1 s  GET ")
+    assert row.startswith("• waiting api.shop.example/a/long/path    12 s  <1 s  GET ")
     assert name in frame((leaf(name, Cause.REFUSED, "refused"),), 100)[2]
 
 
@@ -122,7 +122,7 @@ def test_reason_wraps_at_80_columns() -> None:
     """People need the end of a reason, and the host more than the user."""
     db = leaf("postgresql://app:***@db:5432/shop", Cause.AUTH_REFUSED, REFUSAL)
     assert frame((db,), 80)[2:] == [
-        "• waiting postgresql://db:5432/sh…  12 s  <1 s  10.0.0.1:5432 refused the login:",
+        "• waiting db:5432/shop              12 s  <1 s  10.0.0.1:5432 refused the login:",
         "                                                password authentication failed",
         '                                                for user "app" [auth-refused]',
     ]

@@ -66,10 +66,10 @@ class Row(NamedTuple):
         return self.indent + name(self.state)
 
     def label_in(self, width: int) -> Text:
-        """Return the label for a column. If it is too long, the user goes before the host does."""
+        """Return the label for a column. A URL that is too long starts at its host."""
         if cell_len(self.label) <= width:
             return _unwrapped(self.label)
-        return _unwrapped(re.sub("(?<=://)[^/@ ]*@", "", self.label))
+        return _unwrapped(re.sub(r"\w+://([^/@ ]*@)?(?=[\w\[])", "", self.label))
 
 
 class Table:
