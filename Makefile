@@ -70,7 +70,7 @@ test-all: test-fast check $(TEST_SUITES:%=test-%) ## run all checks and suites (
 
 .PHONY: demo
 demo: .venv/package.stamp ## watch a gate wait for a database that is being set up
-	@$(BIN)/precheck demo $(ARGS)
+	@$(BIN)/precheck demo
 
 .PHONY: site
 site: .venv/docs.stamp ## build the site in build/site, and check its links
@@ -226,8 +226,8 @@ python:
 # `uv run` creates this environment, too, but without pip.
 .venv/bin/pip: PYTHON ?= $(call find-python,ensurepip)
 .venv/bin/pip: | python
-	test -x $(BIN)/python || "$(PYTHON)" -m venv .venv
-	test -x $@ || $(BIN)/python -m ensurepip --default-pip >/dev/null
+	@test -x $(BIN)/python || "$(PYTHON)" -m venv .venv
+	@test -x $@ || $(BIN)/python -m ensurepip --default-pip >/dev/null
 
 # The group `dev` includes the group `test`, with the same versions, so they share an environment.
 .venv/test.stamp .venv/dev.stamp: .venv/%.stamp: requirements/%.txt pyproject.toml | .venv/bin/pip

@@ -39,10 +39,18 @@ def test_every_scheme_has_a_page(name: str, capsys: Capture) -> None:
 
 
 @pytest.mark.parametrize(
-    ("topic", "name"), [("postgres", "postgresql"), ("RabbitMQ", "amqp"), ("http://", "http")]
+    ("topic", "name"),
+    [
+        ("postgres", "postgresql"),
+        ("RabbitMQ", "amqp"),
+        ("http://", "http"),
+        ("auto#login", "auto"),
+        ("env(DATABASE_URL)", "wait"),
+        ("refused:", "refused"),
+    ],
 )
-def test_other_names_of_a_scheme(topic: str, name: str, capsys: Capture) -> None:
-    """An alias or the name of a product leads to the same page."""
+def test_other_spellings(topic: str, name: str, capsys: Capture) -> None:
+    """An alias, the name of a product or a whole target leads to the same page."""
     assert page(topic, capsys) == page(name, capsys)
 
 
@@ -59,7 +67,8 @@ def test_every_subcommand_has_a_page(subcommand: str, capsys: Capture) -> None:
         ("refusd", "did you mean refused?"),
         ("migraton", "did you mean migration?"),
         ("", "help help"),
-        ("mysql://a:hunter2@db", "help help"),
+        ("ssl", "help help"),
+        ("app:hunter2@db", "help help"),
     ],
 )
 def test_an_unknown_topic(topic: str, advice: str, capsys: Capture) -> None:
@@ -158,7 +167,9 @@ def test_the_three_steps(file: str) -> None:
         ("--env DATABASE_URL", "env(DATABASE_URL)"),
         ("--env-file .env", "auto#file=.env"),
         ("auto --dry-run", "precheck explain auto"),
-        ("auto#role=primary", "env(NAME)#role=primary"),
+        ("auto#role=primary", "env(NAME)#role=primary\n"),
+        ("auto --login", "write 'auto#login'"),
+        ("env(DATABASE_URL)#login", "only auto needs it"),
         ("auto#file=.env env(REDIS_URL)", "env() reads no files"),
         ("DATABASE_URL", "write env(DATABASE_URL)"),
         ("any(cache,DATABASE_URL)", "write env(DATABASE_URL)"),

@@ -119,7 +119,7 @@ def run(
         environment = {name: text for name, text in environment.items() if name not in VARIABLES}
     parsed = read_gate_arguments(arguments, environment, SYNTAX.program)
     if parsed.wants_help or parsed.wants_version:
-        text = help_text() if parsed.wants_help else f"{GATE} {VERSION}\n"
+        text = help_text() if parsed.wants_help else f"{command_name()} {VERSION}\n"
         output.write(output.STDOUT, text)
         return ExitStatus.OPEN
     if not parsed.errors and (reason := reason_to_open(parsed.options["annotations"])):

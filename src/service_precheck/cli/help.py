@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
@@ -41,17 +42,16 @@ Explain each WORD, which is one of these:
 """
 SYNTAX = Syntax("help", "[WORD...] [OPTIONS]", DESCRIPTION, OPTIONS)
 # The page of the gate explains these, too.
-_ABOUT_GATE = ("wait", "env", "targets", "schemes")
+_ABOUT_GATE = ("wait", "env", "exit", "groups", "schemes", "targets")
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Print the page about each word, or else the overview."""
     # In `precheck help --timeout`, the option is the word.
-    if len(arguments) == 1 and arguments[0] not in ("-h", "--help"):
+    if len(arguments) == 1 and not arguments[0].startswith(("-h", "--help", "--in")):
         arguments = [arguments[0].lstrip("-")]
     parsed = SYNTAX.read(arguments)
-    # People copy words from a log, with their brackets: [refused]
-    words = [word.strip("[],.;").lower() for word, _ in parsed.operands]
+    words = [_first_word(text) for text, _ in parsed.operands]
     runtime = Runtime(parsed.options["in"] or detect_runtime(environment))
     pages = [_page(word, runtime) for word in words]
     if not parsed.options["in"] and any(map(_depends_on_runtime, words)):
@@ -67,6 +67,13 @@ def known_words() -> list[str]:
     return [*SUBCOMMANDS, AUTO, *schemes.names(), "causes", *Cause, *dict.fromkeys(options)]
 
 
+def _first_word(text: str) -> str:
+    """Return the word in what people copy, such as `[refused]`, `auto#login` or `#role=primary`."""
+    found = re.match(r"\[?(#?[\w+-]*)", text)
+    assert found
+    return found[1].lower()
+
+
 def _page(word: str, runtime: Runtime) -> str:
     """Return the page about a word. If it has several meanings, the first one here wins."""
     if word in _ABOUT_GATE:
@@ -74,13 +81,13 @@ def _page(word: str, runtime: Runtime) -> str:
     if word in SUBCOMMANDS:
         syntax: Syntax = subcommands.load(word).SYNTAX
         return syntax.parser().format_help()
-    if scheme := _scheme(word.removesuffix("//").removesuffix(":")):
+    if scheme := _scheme(word):
         return help_pages.about_scheme(scheme)
     if word == "causes":
         return help_pages.about_causes()
     if word in remedies.ADVICE:
         return remedies.text(word, runtime)
-    name = word.removeprefix("#").removesuffix("=")
+    name = word.removeprefix("#")
     if uses := [use for use in _uses() if _is_called(use, name)]:
         return help_pages.about_option(uses)
     raise _unknown(word)
@@ -114,10 +121,12 @@ def _uses() -> Iterator[Use]:
 
 
 def _is_called(use: Use, name: str) -> bool:
-    return use.option.name == name or (use.prefix == "--" and f"-{name}" in spellings(use.option))
+    return use.option.name == name or (
+        use.prefix == "--" and f"-{name}" == spellings(use.option)[0].lower()
+    )
 
 
 def _unknown(word: str) -> UsageError:
-    similar = closest(word, (*known_words(), *ALIASES), 0.7)
+    similar = closest(word, (*known_words(), *ALIASES), 0.8)
     advice = f"did you mean {similar}?" if similar else "precheck help help shows examples"
     return invalid(f"{mask(word)!r} is not a subcommand, a scheme, a cause or an option", advice)

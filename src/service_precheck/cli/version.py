@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from service_precheck.core.errors import invalid
 from service_precheck.core.project import VERSION
+from service_precheck.system.environment import command_name
 
 from .syntax import Syntax
 
@@ -17,5 +18,5 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     if SYNTAX.read(arguments).operands:
         advice = "remove them, or write dns://version for a host with this name"
         raise invalid("this subcommand takes no arguments", advice)
-    print(f"precheck {VERSION}")
+    print(f"{command_name()} {VERSION}")
     return 0

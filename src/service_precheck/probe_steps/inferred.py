@@ -79,7 +79,9 @@ def probe(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
     # MongoDB's own hint is for a URL.
     if verdict.cause is Cause.AUTH_REFUSED and (not verdict.hint or _is_mongodb_host(target)):
         names = ", ".join(inference.settings)
-        return verdict.replace(hint=f"check that the user exists, and the credentials in {names}")
+        return verdict.replace(
+            hint=f"check the credentials in {names}, and that the account exists"
+        )
     if inference.is_assumed and verdict.cause in _OTHER_DATABASE:
         return verdict.replace(hint=_ONE_IS_ENOUGH)
     if not attempt.accepted:

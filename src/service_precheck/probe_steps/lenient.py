@@ -77,8 +77,10 @@ def with_way_out(target: Target, verdict: Verdict) -> Verdict:
     """Return a verdict whose hint ends with the way to drop the target, if `auto` has found it."""
     if not target.found_in or verdict.cause is None:
         return verdict
-    remedy = verdict.hint or FIRST_STEPS.get(verdict.cause, "read the server's log")
-    return verdict.replace(hint=f"{remedy}; if the application does not use it, {ignoring(target)}")
+    remedy = verdict.hint or FIRST_STEPS.get(verdict.cause, f"run `precheck help {verdict.cause}`")
+    return verdict.replace(
+        hint=f"{remedy}; if the application does not use this server, {ignoring(target)}"
+    )
 
 
 def _look(target: Target, attempt: Attempt) -> Verdict:

@@ -38,6 +38,7 @@ def test_tutorial() -> None:
                 second_terminal(step)
             done = gate.wait()
         finally:
-            second_terminal(clean_up)
+            if Path(folder, "data/postmaster.pid").exists():
+                second_terminal(clean_up)
     assert done.status == 0
     assert result in done.stdout

@@ -49,7 +49,7 @@ def test_answer(stack: Broken) -> None:
 def test_the_next_command_only_reads(stack: Broken) -> None:
     """People paste this command, so it must not start a job or delete a pod."""
     for explanation in Snapshot.of(str(stack)).answer(stack.question).explanations:
-        reads = r"kubectl (get|describe|logs|precheck why) |precheck (causes|check|rbac) "
+        reads = r"kubectl (get|describe|logs|precheck why) |precheck (help|check|rbac) "
         assert re.match(reads, explanation.cause.command)
 
 

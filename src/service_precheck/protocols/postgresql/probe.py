@@ -105,7 +105,7 @@ def _start_tls(target: Target, spec: Spec, server: Client) -> None:
         server.start_tls(settings, target.host)
         connections.require_tls_version(target, server.peer, server.tls)
     elif not spec.allows_plaintext:
-        hint = "set ssl=on in postgresql.conf"
+        hint = "the target requires TLS, so set ssl=on in postgresql.conf"
         raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS", hint)
 
 

@@ -78,6 +78,7 @@ _FOREIGN_OPTIONS = {
     "--env-file --dotenv": "write 'auto#file=.env'",
     "--any": "write 'any(TARGET, TARGET)'",
     "--once": "write precheck check TARGET..., which probes each target once",
+    "--login": "write 'auto#login'",
     "--dry-run": "write precheck explain auto, or the same with other targets",
     "--query": "write 'postgresql://USER@HOST/DATABASE#query=SELECT 1', or use mysql://",
     "-r --reverse --invert --invert-check": "write 'not(TARGET)'",

@@ -286,12 +286,8 @@ def _did_you_mean(option: AnyOption) -> str:
     return f"did you mean #{option.name}={option.kind.shape}?"
 
 
-def _in_any_scheme(name: str) -> AnyOption | None:
-    """Return the option with this name of the first built-in scheme that has one."""
-    for scheme in map(schemes.built_in, schemes.BUILT_IN):
-        if scheme and (option := scheme.option(name)):
-            return option
-    return None
+def _is_in_any_scheme(name: str) -> bool:
+    return any(scheme and scheme.option(name) for scheme in map(schemes.built_in, schemes.BUILT_IN))
 
 
 def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
@@ -301,9 +297,12 @@ def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
             if option.name in names:
                 return f"write #{option.name} after each target in the group"
         return ""
-    if scheme.name == AUTO and (known := _in_any_scheme(names[0])):
-        value = "" if known.kind is FLAG else f"={known.kind.shape}"
-        return f"add a target for one server, as in env(NAME)#{known.name}{value}"
+    if scheme.name == AUTO and _is_in_any_scheme(names[0]):
+        return (
+            "add a target for one server, and move the option there, as in env(NAME)#role=primary"
+        )
+    if names[0] == "login":
+        return "remove it; only auto needs it, because other targets always use their credentials"
     if names[0] in _IN_PATH and (scheme.databases or scheme.name in ("influxdb", "temporal")):
         return f"write it after the host, as in {scheme.name}://HOST/{names[0].upper()}"
     if "tls" in names and scheme.plain:

@@ -223,7 +223,8 @@ def _way_to_log_in(server: Server, reason: Unsupported, *, is_variable: bool) ->
     if is_variable and reason.unless:
         return f"write env({shown(server.setting)}){_REMEDIES[reason.unless]}"
     place = host_port(server.addresses[0].host, server.addresses[0].port or 0)
-    return f"write {connection.scheme}://{place}{LOGIN}, with the TLS options that it needs"
+    path = "/DATABASE" if connection.database else ""
+    return f"write {connection.scheme}://{place}{path}{LOGIN}, with the TLS options that it needs"
 
 
 def _any_of(nodes: Sequence[Node]) -> Node:
