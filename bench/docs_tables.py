@@ -168,7 +168,7 @@ def summary(samples: Samples) -> str:
         rows = samples.below(f"verdicts/{state}/")
         totals = (number(sum(row.figure(name) for row in rows)) for name in programs)
         lines.append((f"{state} servers {error}, of {len(rows)}", *best_in_bold(totals)))
-    heads = "`auto`", "`auto#login`", "step 3", WAIT4X, STRICT_WAIT4X, "`pg_isready` etc."
+    heads = "`auto`", "`auto#login`", "strict target", WAIT4X, STRICT_WAIT4X, "`pg_isready` etc."
 
     def both(key: str, ours: str) -> str:
         row = samples.row(key)
@@ -178,7 +178,7 @@ def summary(samples: Samples) -> str:
         f"{table(('wrong verdicts', *heads), lines)}\n"
         "The gate is written in Python, so it needs more CPU time than wait4x "
         f"({both('steps-cpu/postgresql', AUTO_LOGIN)} for `auto#login` at PostgreSQL), "
-        f"and it is larger ({both('size/default', GATE)}).\n"
+        f"and its image is larger than wait4x's program ({both('size/default', GATE)}).\n"
     )
 
 
