@@ -168,7 +168,7 @@ def summary(samples: Samples) -> str:
         rows = samples.below(f"verdicts/{state}/")
         totals = (number(sum(row.figure(name) for row in rows)) for name in programs)
         lines.append((f"{state} servers {error}, of {len(rows)}", *best_in_bold(totals)))
-    heads = "`auto`", "`auto#login`", "strict target", WAIT4X, STRICT_WAIT4X, "`pg_isready` etc."
+    heads = AUTO, AUTO_LOGIN, "strict target", WAIT4X, STRICT_WAIT4X, "pg_isready etc."
 
     def both(key: str, ours: str) -> str:
         row = samples.row(key)
@@ -190,7 +190,7 @@ def first_steps(prefix: str, figure: str, samples: Samples) -> str:
         row = samples.row(f"{prefix}/{server}")
         figures = (f"{row.figure(name, figure):.0f}" for name in programs)
         lines.append((f"{label} ({row.unit})", *best_in_bold(figures)))
-    return table(("", "`auto`", "`auto#login`", WAIT4X), lines)
+    return table(("", *programs), lines)
 
 
 def lateness(samples: Samples) -> str:
