@@ -7,6 +7,7 @@ the group `service_precheck.schemes`. They are searched only for a scheme that i
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cache
 from importlib import import_module
 from types import ModuleType
 from typing import TYPE_CHECKING
@@ -73,7 +74,9 @@ def package_of(name: str) -> str:
     return entry.dist.name if entry.dist is not None else entry.module
 
 
+@cache
 def _entry_points() -> tuple[EntryPoint, ...]:
+    """Return the schemes of other packages. The search reads a file of each installed package."""
     from importlib.metadata import entry_points  # noqa: PLC0415 only for other packages
 
     return tuple(entry_points(group=ENTRY_POINTS))
