@@ -554,7 +554,7 @@ def test_a_target_in_place_of_a_value(option: str) -> None:
         ("check", "mysql+pymysql://app:a@{c}?b@db/shop"),
         ("localhost", "--", "./app --db mysql://app:{c}@db/shop"),
         ("lint", "mysql://app:{c}@db/shop"),
-        ("help", "mysql://app:{c}@db/shop"),
+        ("help", "app:{c}@db/shop"),
         ("check", "--mysql://app:{c}@db/shop"),
         ("why", "-n", "mysql://app:{c}@db/shop"),
     ],
