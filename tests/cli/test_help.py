@@ -47,6 +47,7 @@ def test_every_scheme_has_a_page(name: str, capsys: Capture) -> None:
         ("auto#login", "auto"),
         ("env(DATABASE_URL)", "wait"),
         ("refused:", "refused"),
+        ("--interval", "interval"),
     ],
 )
 def test_other_spellings(topic: str, name: str, capsys: Capture) -> None:

@@ -48,7 +48,7 @@ _ABOUT_GATE = ("wait", "env", "exit", "groups", "schemes", "targets")
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Print the page about each word, or else the overview."""
     # In `precheck help --timeout`, the option is the word.
-    if len(arguments) == 1 and not arguments[0].startswith(("-h", "--help", "--in")):
+    if len(arguments) == 1 and arguments[0].partition("=")[0] not in ("-h", "--help", "--in"):
         arguments = [arguments[0].lstrip("-")]
     parsed = SYNTAX.read(arguments)
     words = [_first_word(text) for text, _ in parsed.operands]
