@@ -269,7 +269,7 @@ def test_auto_in_miniflux(project: Project, engine: Engine) -> None:
     """With the lines from the guide, Miniflux waits for a late database. Without, it restarts."""
     folder = engine.folder()
     shutil.copy(need_cached("miniflux"), folder)
-    (lines,) = blocks(guide("auto"), "dockerfile")
+    lines = blocks(guide("own-image"), "dockerfile")[0].replace('"db:5432"', '"auto"')
     (folder / "Dockerfile").write_text(f"FROM alpine:3\nCOPY miniflux /bin/my-app\n{lines}")
     engine.docker("build", "--tag=miniflux", folder)
     password = (project.folder / "db-password").read_text().strip()
