@@ -12,7 +12,7 @@ import pytest
 from harness.cluster.asking import why, why_as_viewer
 from harness.cluster.helpers import Namespace, Object, new, until
 from harness.cluster.policy import annotated, through_component
-from harness.cluster.workloads import OURS, PROBE, job, server, workload
+from harness.cluster.workloads import OURS, PROBE, job, server, template, workload
 from tools.cluster.daemons import nodes
 
 pytestmark = [pytest.mark.timeout(400)]
@@ -47,8 +47,10 @@ def test_a_liveness_probe_that_gets_404(namespace: Namespace) -> None:
 
 def test_a_gate_that_waits_again(namespace: Namespace) -> None:
     """As after a node's restart, a pod loses its sandbox. The application has not crashed."""
+    # Without a grace period, the pod would be gone while its server still accepts connections.
+    graceful = template("db", server(), terminationGracePeriodSeconds=1)
     namespace.apply(
-        workload("Deployment", "db", server()),
+        workload("Deployment", "db", template=graceful),
         new("Service", "db", spec={"selector": {"app": "db"}, "ports": [{"port": 8000}]}),
         through_component(annotated("db:8000", terminationGracePeriodSeconds=1)),
     )
