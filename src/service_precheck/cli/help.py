@@ -121,9 +121,10 @@ def _uses() -> Iterator[Use]:
 
 
 def _is_called(use: Use, name: str) -> bool:
-    return use.option.name == name or (
-        use.prefix == "--" and f"-{name}" == spellings(use.option)[0].lower()
-    )
+    """Return True for an option's name, or for the letter of a command's short option."""
+    if use.prefix == "#":
+        return name == use.option.name
+    return name in (spelling.lstrip("-").lower() for spelling in spellings(use.option))
 
 
 def _unknown(word: str) -> UsageError:

@@ -51,8 +51,10 @@ def _probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _line_break_hint(target: Target) -> str:
     """Return a hint if the password ends with a line break, which nobody sees in a variable."""
-    name = target[PASSWORD_ENV] if target.has(PASSWORD_ENV) else ""
-    if not os.environ.get(name, target.password.reveal()).endswith("\n"):
+    password = target.password.reveal()
+    if target.has(PASSWORD_ENV):
+        password = os.environ.get(target[PASSWORD_ENV], "")
+    if not password.endswith("\n"):
         return ""
     return f"the password ends with a line break; {ECHO_ADDS_LINE_BREAK}"
 

@@ -60,12 +60,12 @@ def expand(
     found = discover_here(root, environment, optional=optional, has_timeout=has_timeout)
     notes = []
     for node in found.targets:
-        notes.append(f"found {node.name} in {', '.join(settings_behind(node))}")
-        # Some drivers remove it, as the gate does from an address. Others fail.
-        broken = (
-            name for name in settings_behind(node) if environment.get(name, "").endswith("\n")
-        )
-        notes += [f"{name} ends with a line break; {ECHO_ADDS_LINE_BREAK}" for name in broken]
+        names = settings_behind(node)
+        notes.append(f"found {node.name} in {', '.join(names)}")
+        for name in names:
+            # The gate removes a line break from an address, but many drivers do not.
+            if environment.get(name, "").endswith("\n"):
+                notes.append(f"{name} ends with a line break; {ECHO_ADDS_LINE_BREAK}")
     notes += [f"skipped {name}: {reason}" for name, reason in found.skipped.items()]
     del notes[MAX_NOTES:]
     members = [node for node in root.members if not is_auto(node)]
