@@ -5,11 +5,14 @@ import json
 
 import pytest
 
-from harness.attempts import ask_with
+from harness.attempts import ask_with, built, verdict_on
 from harness.fixtures import Enter
 from harness.http_servers import ScriptedHTTP, respond
 from harness.sockets import Server, answer, hang, say
 from harness.tls import TLS, Authority
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.system import clock
+from service_precheck.targets.groups import leaves
 
 PASSWORD = "hunter2"
 NEEDS_PASSWORD = b"-NOAUTH Authentication required.\r\n"
@@ -34,6 +37,20 @@ def test_another_protocol(prefix: str, form: str, enter: Enter) -> None:
     verdict = ask_with(form.format(prefix), **settings(prefix, server))
     assert (verdict.ready, verdict.login_unchecked) == (True, True)
     assert "the login was not checked" in verdict.seen
+    assert not has_password(server)
+
+
+@pytest.mark.parametrize("form", ["auto#login", "env(REDIS_HOST)"])
+def test_another_protocol_after_a_closed_port(form: str, enter: Enter) -> None:
+    """An attempt that has reached no server has not confirmed the protocol."""
+    server = enter(Server(say(WEB_PAGE), opened=False))
+    (target,) = leaves(built(form, settings("REDIS", server)))
+    first = Attempt(clock.monotonic() + target.attempt_seconds, Shared())
+    assert verdict_on(target, first).cause == "refused"
+    server.open()
+    second = Attempt(first.deadline, first.shared)
+    second.states = first.states
+    assert verdict_on(target, second).login_unchecked
     assert not has_password(server)
 
 

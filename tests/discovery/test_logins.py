@@ -102,6 +102,8 @@ LOGINS = {
     f"{PG} | DB_ENCRYPTION_KEY=x | DB_ACCESS_LOG=1 | DBT_SSL=1 | DB_A_HOST=a | DB_A_SSL=1": SHOP,
     f"DB_READ_HOST=db | {PG} | DB_SSL=true": f"{SHOP}#tls=require",
     f"DB_URL={SHOP}?sslmode=verify-full | DB_SSL=false": f"{SHOP}#tls=require",
+    f"DB_URL={SHOP}?sslmode=verify-full&sslrootcert=/own | DB_SSL_CA=/other":
+        f"{SHOP}#tls=require#ca=/own",
     f"DB_URL={SHOP}?sslmode=disable | DB_SSL=true": f"{SHOP}#tls=require",
     f"{PG} | DB_URL={SHOP}?sslmode=verify-full": f"{SHOP}#tls=require",
     "REDIS_HOST=kv | REDIS_PASSWORD=pw | REDIS_TLS_DISABLED=false": "rediss://:pw@kv:6379/",
@@ -149,6 +151,7 @@ DOUBTS = {
     f"DB_URL={SHOP}?sslcrl=/a": ("?sslcrl=", "postgresql://db:5432/DATABASE#user=NAME"),
     f"DB_URL={SHOP}?ssl_ciphers=x": ("?ssl_ciphers=", ""),
     "DB_URL=mongodb://${USER}:${PASSWORD}@db": ("placeholder", ""),
+    "DB_URL=postgres://app:pw@db | DB_NAME=${TENANT}": ("the database is", "env(DB_URL)#database="),
     'PGHOST=db | PGUSER=app | PGPASSWORD="pw"': ("in quotes", ""),
 }
 WITHOUT_LOGIN = {
@@ -225,6 +228,12 @@ def test_options_and_other_values(settings: str, options: str, expected: str) ->
     """Options outrank the settings, and may choose among the meanings of a variable."""
     (node,) = nodes(settings, first(settings, options))
     assert node.spelled().removesuffix("&perfstandbyok=true") == expected
+
+
+def test_the_password_of_another_user() -> None:
+    """It does not complete a URL that names its own user."""
+    for targets in both("DB_URL=postgres://report@db/shop | DB_USER=admin | DB_PASSWORD=pw"):
+        assert not any(target.has_password() for target in targets)
 
 
 def test_a_key_needs_the_login() -> None:

@@ -120,7 +120,7 @@ def test_expiry_does_not_bring_a_replica_back() -> None:
     assert Health((disk,), was_ready=True, expires=1).at(2).status == "fail"
 
 
-@pytest.mark.parametrize("attack", ["mode", "link", "file", "owner", "missing"])
+@pytest.mark.parametrize("attack", ["group", "others", "link", "file", "owner", "missing"])
 def test_unusable_folder(
     attack: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -128,9 +128,12 @@ def test_unusable_folder(
     bait, path = tmp_path / "bait", tmp_path / "folder"
     bait.mkdir(0o700)
     match attack:
-        case "mode":
+        case "group":
             path = bait
-            bait.chmod(0o777)
+            bait.chmod(0o770)
+        case "others":
+            path = bait
+            bait.chmod(0o707)
         case "link":
             path.symlink_to(bait)
         case "file":
