@@ -13,6 +13,7 @@ from .guesses import Guess
 from .keys import key_named
 from .logins import Server, has_login, server_in
 from .partners import doubt
+from .prefixes import prefixes_of
 from .servers import servers_in
 from .settings import Settings, shown
 from .values import Skip
@@ -90,8 +91,8 @@ def _at(guess: Guess, connection: Connection) -> Connection:
 def _preferring_strings(servers: list[Server]) -> list[Server]:
     """Leave out `DB_HOST` beside `DB_URL`, which says the same more exactly."""
     strings = [server for server in servers if not server.connections[0].is_inferred]
-    prefixes = {key_named(server.setting).prefixes.shared for server in strings}
-    others = [one for one in servers if key_named(one.setting).prefixes.shared not in prefixes]
+    prefixes = {prefixes_of(key_named(server.setting)).shared for server in strings}
+    others = [one for one in servers if prefixes_of(key_named(one.setting)).shared not in prefixes]
     return strings + others
 
 

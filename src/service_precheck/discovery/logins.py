@@ -21,12 +21,12 @@ from service_precheck.connections.kinds import Format, Kind, kind_of
 from service_precheck.connections.text import Text
 from service_precheck.net.addresses import host_port, one_spelling
 
+from . import tls
 from .guesses import connection_to
 from .keys import Key
 from .partners import SERVICES, Partners, doubt
 from .servers import USUAL_DATABASES, assuming
 from .settings import Settings, shown
-from .tls import tls_settings
 from .values import GENERAL_SCHEMES, Address, Skip, strings_in
 
 # Quotes, placeholders such as `${DB_PASSWORD}`, and secrets that something else must decrypt.
@@ -184,8 +184,8 @@ def _with_libpq_password(settings: Settings, connection: Connection) -> Connecti
 
 def with_tls(settings: Settings, key: Key, connection: Connection) -> Connection:
     """Return a connection with the separate TLS settings. They never weaken its own."""
-    found = tls_settings(
-        settings, key, connection.demands.tls, has_string=not connection.is_inferred
+    found = tls.interpret(
+        tls.settings_of(settings, key, is_string=not connection.is_inferred), connection.demands.tls
     )
     demands = found.demands
     if found.unknown:

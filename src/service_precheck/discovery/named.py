@@ -14,12 +14,13 @@ from service_precheck.connections.kinds import kind_of
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import UsageError
 
-from .keys import Key, key_named, names_scheme
+from .keys import Key, key_named
 from .logins import Server, server_in, with_tls
 from .partners import SERVICES
 from .servers import servers_in
 from .settings import Settings
 from .values import Address, Skip
+from .words import names_scheme
 
 
 def server_named(

@@ -17,7 +17,8 @@ from service_precheck.connections.connection import Connection, Remedy, Unsuppor
 from service_precheck.core.errors import ErrorKind, InvalidInput
 from service_precheck.core.secrets import NO_PASSWORD, Password
 
-from .keys import Key, key_named, partner_names
+from .keys import Key, key_named
+from .prefixes import partner_names, prefixes_of
 from .servers import servers_in
 from .settings import Settings, shown
 from .values import Skip
@@ -59,7 +60,7 @@ class Partners:
     def __init__(self, settings: Settings, address: Key) -> None:
         self._settings = settings
         self._address = address
-        self._prefixes = [prefix for prefix in dict.fromkeys(address.prefixes) if prefix]
+        self._prefixes = [prefix for prefix in dict.fromkeys(prefixes_of(address)) if prefix]
 
     def complete(self, connection: Connection, service: Service) -> Connection:
         """Return a connection with the fields that its own string lacks."""
@@ -78,7 +79,7 @@ class Partners:
 
     def _with_sentinel(self, connection: Connection) -> Connection:
         """Add the primary's name, and the sentinels' own login, as in `REDIS_SENTINEL_PASSWORD`."""
-        shorter = self._address.prefixes.without_role
+        shorter = prefixes_of(self._address).without_role
         own = [(*shorter, "sentinel")]
         masters = self._find([*own, shorter], _MASTERS) + self._find(own, ("name", "service"))
         users, passwords = self._find(own, _USERS), self._find(own, _PASSWORDS)
@@ -174,9 +175,9 @@ class Partners:
 
     def _rivals(self, prefix: tuple[str, ...] = ()) -> str:
         """Return "A and B" if two servers have the address's prefix or this one, or else ""."""
-        for letters in filter(None, map("".join, (self._address.prefixes.shared, prefix))):
+        for letters in filter(None, map("".join, (prefixes_of(self._address).shared, prefix))):
             keys = map(key_named, self._settings.starting_with(letters))
-            names = [key.name for key in keys if "".join(key.prefixes.shared) == letters]
+            names = [key.name for key in keys if "".join(prefixes_of(key).shared) == letters]
             first = next(filter(self._places, names), "")
             places = self._places(first) if first else set()
             if other := next((name for name in names if self._is_elsewhere(name, places)), ""):

@@ -8,18 +8,11 @@ from service_precheck.connections.demands import OFF, Tls
 from service_precheck.connections.kinds import Format, kind_of
 from service_precheck.net.addresses import read_port
 
-from .keys import (
-    CATEGORIES,
-    DRIVER_ENDINGS,
-    Key,
-    Meaning,
-    backing_service_in,
-    key_named,
-    products_in,
-)
+from . import tls
+from .keys import DRIVER_ENDINGS, Key, Meaning, key_named
 from .settings import Settings
-from .tls import tls_settings
 from .values import DATABASE_FILES, Address, Skip, addresses_in
+from .words import CATEGORIES, backing_service_in, products_in
 
 MAX_VALUE_LENGTH = 16_384
 _BY_PORT = {port: service for service in BACKING_SERVICES for port in service.ports}
@@ -135,7 +128,7 @@ def _at_usual_port(
         # Each provider has another one.
         return []
     tls_port = service.native.https if service.native else service.tls and service.tls.port
-    if tls_port and tls_settings(settings, key).demands.tls >= Tls.ENCRYPTED:
+    if tls_port and tls.interpret(tls.settings_of(settings, key)).demands.tls >= Tls.ENCRYPTED:
         return [address._replace(port=tls_port, uses_tls=True)]
     return [address._replace(port=service.default_port)]
 

@@ -1,61 +1,70 @@
 """Read the TLS settings that are separate from a connection's address, such as `DB_SSLMODE`.
 
-A setting counts if its name starts with a prefix of the address, and has a word about TLS after
-that. So do the parameters in a value, as in `DB_OPTIONS=sslmode=require`. The rest of the name says
-what the setting is:
+There are two steps. `settings_of` collects the settings that start with a prefix of the address,
+and have a word about TLS after that. It also collects the parameters in the other values with that
+prefix, as in `DB_OPTIONS=sslmode=require`. Then `interpret` sorts them by their endings:
 
-| kind | examples of the ending | effect |
+| kind | examples | effect |
 |---|---|---|
 | a mode | `SSLMODE=verify-ca`, `SSL=require` | that mode |
-| a switch | `SSL`, `USE_TLS`, `TLS_DISABLED`, `SCHEME=https` | TLS with a verified certificate |
+| a switch | `SSL=true`, `TLS_DISABLED=false`, `SCHEME=https` | TLS with a verified certificate |
 | a file | `SSL_CA`, `TLS_CA_FILE`; `SSL_CERT` with `SSL_KEY` | the same, with that file |
-| a check | `SSL_VERIFY`, `TLS_INSECURE` | a switch or a file may accept any certificate |
+| a check | `SSL_VERIFY=false`, `TLS_INSECURE=true` | a switch or a file accepts any certificate |
 | unknown | `SSL_TRUSTSTORE`, `SSL=maybe` | the gate sends no password |
 
 The strictest mode or switch wins. If all of them turn TLS off, the other settings do not count,
-because many charts always set them.
+because many charts always set them. Drivers disagree on whether a switch verifies the certificate,
+so it does unless a check turns that off.
+
+The patterns are texts, so that `re` compiles them only for an application with such settings.
 """
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from enum import Enum, auto
 from typing import NamedTuple
 
 from service_precheck.connections.demands import OFF, ON, TLS_SCHEMES, Demands, Tls, may_demand
 from service_precheck.connections.services import libpq
 
-from .keys import Key, key_named, names_service
+from .keys import Key, key_named
+from .prefixes import names_service, prefixes_of
 from .settings import Settings
 
-# A name with one of these words is about TLS.
-_WORD = (
-    r"(use|enable|require|force|disable|no|open|m)?(ssl|tls|https|amqps).*|(root|ca)?cert.*"
-    "|ca(file|path)?|(in)?secure|(skip)?verify|unauthorized|(trust|key)store|encrypt"
+
+class _Ending(Enum):
+    """What the letters of a name after its prefix mean."""
+
+    SWITCH = auto()
+    OFF_SWITCH = auto()
+    CHECK = auto()
+    NO_CHECK = auto()
+    CA = auto()
+    CERT = auto()
+    KEY = auto()
+    UNKNOWN = auto()
+
+
+_ENDINGS = (
+    # SSL, USE_TLS, TLS_ENABLED, SSLMODE
+    (_Ending.SWITCH, "(use|enable|require|force)?(ssl|tls|https|amqps)(enabled?|required?|mode)?"),
+    (_Ending.SWITCH, "secure|encrypt"),
+    # NO_SSL, TLS_DISABLED
+    (_Ending.OFF_SWITCH, "(disable|no)(ssl|tls)|(ssl|tls)disabled?"),
+    # SSL_VERIFY, VERIFY_SSL, VERIFY_SERVER_CERTIFICATE
+    (_Ending.CHECK, "(ssl|tls|openssl)?verify(ssl|tls|mode|(server)?(certs?|certificate)?)"),
+    # SSL_REJECT_UNAUTHORIZED, SSL_CERT_REQS
+    (_Ending.CHECK, "(ssl|tls|openssl)?(rejectunauthorized|certreqs)"),
+    # INSECURE, TLS_INSECURE_SKIP_VERIFY, SKIP_SSL_VERIFY
+    (_Ending.NO_CHECK, "(ssl|tls)?(insecure|(insecure)?skipverify)|skip(ssl|tls)verify"),
+    # SSL_CA, CA_BUNDLE_PATH, SSLROOTCERT
+    (_Ending.CA, "(ssl|tls)?((root)?ca(certs?|certificate|bundle)?|rootcert)(file|path)?"),
+    # SSL_CERT, TLS_CLIENT_CERT_FILE
+    (_Ending.CERT, "(ssl|tls)(client)?cert(file|path)?"),
+    # SSL_KEY, TLS_CLIENT_KEY_FILE
+    (_Ending.KEY, "(ssl|tls)(client)?key(file|path)?"),
 )
-# These count only if they are on: in `DB_ENCRYPTED=true`, but not in `DB_ENCRYPTION_KEY`.
-_VAGUE_WORD = "encrypted|encryption|binding"
-# These match all letters after the prefix.
-_SCHEME = "schem[ea]|proto(col)?|transport"
-_SWITCH = (
-    "(use|enable|require|force)?(ssl|tls|https|amqps)(enabled?|required?|mode)?|secure|encrypt"
-)
-_OFF_SWITCH = "(disable|no)(ssl|tls)|(ssl|tls)disabled?"
-_CHECK = (
-    "(ssl|tls|openssl)?"
-    "(verify(ssl|tls|mode|(server)?(certs?|certificate)?)|rejectunauthorized|certreqs)"
-)
-_NO_CHECK = "(ssl|tls)?(insecure|(insecure)?skipverify)|skip(ssl|tls)verify"
-# Beside `SHOP_DSN`, only these count. `SHOP_TLS_CERT` is more likely for the shop's own port.
-_ABOUT_CLIENT = "(use|enable|require)?(ssl|tls)(?!cert|key).*|ca.*"
-# The field of `Demands` for each ending.
-_FILES = {
-    "ca": "(ssl|tls)?((root)?ca(certs?|certificate|bundle)?|rootcert)(file|path)?",
-    "cert": "(ssl|tls)(client)?cert(file|path)?",
-    "key": "(ssl|tls)(client)?key(file|path)?",
-}
-_PARAMETER = (
-    r"(?i)(?<![\w-])([a-z_-]{0,20}(?:ssl|tls|verify)[a-z_-]{0,20})"
-    r"""["']? *[=:] *["']?([^\s"'&;,}]*)"""
-)
+_FILES = (_Ending.CA, _Ending.CERT, _Ending.KEY)
 _MODES = {
     **dict.fromkeys(OFF, Tls.OFF),
     **dict.fromkeys(("allow", "prefer", "preferred"), Tls.PREFERRED),
@@ -64,141 +73,185 @@ _MODES = {
     **dict.fromkeys(("verify-full", "verify-identity"), Tls.VERIFIED),
 }
 
+# A name with one of these words is about TLS, even if its ending is unknown.
+_TLS_WORD = (
+    "(use|enable|require|force|disable|no|open|m)?(ssl|tls|https|amqps).*"  # SSLCRL, USETLS, MTLS
+    "|(root|ca)?cert.*|ca(file|path)?|(trust|key)store"  # CERTIFICATE, CAFILE, KEYSTORE
+    "|(in)?secure|(skip)?verify|unauthorized|encrypt"
+)
+# These count only if they are on: in `DB_ENCRYPTED=true`, but not in `DB_ENCRYPTION_KEY`.
+_VAGUE_WORDS = ("encrypted", "encryption", "binding")
+# With a value like `https`, these endings are a switch.
+_SCHEME_ENDINGS = ("scheme", "schema", "proto", "protocol", "transport")
+# Beside `SHOP_DSN`, only endings like SSL, SSL_TRUSTSTORE and CA_FILE count. `SHOP_TLS_CERT` is
+# more likely for the shop's own port.
+_ENDING_FOR_CLIENT = "(use|enable|require)?(ssl|tls)(?!cert|key).*|ca.*"
+# `sslmode=require`, `--ssl-ca=/ca.pem` or `"verify": true`. The groups are the name and the value.
+_TLS_PARAMETER = (
+    r"(?i)(?<![\w-])([a-z_-]{0,20}(?:ssl|tls|verify)[a-z_-]{0,20})"
+    r"""["']? *[=:] *["']?([^\s"'&;,}]*)"""
+)
 
-class TlsSettings(NamedTuple):
-    """What the separate settings demand.
 
-    names: the settings that demand it.
-    unknown: the settings that may demand more.
-    """
-
-    demands: Demands
-    names: tuple[str, ...]
-    unknown: tuple[str, ...]
-
-
-class _Setting(NamedTuple):
-    """A setting about TLS. `ending` has the letters of its name after the prefix."""
+class TlsSetting(NamedTuple):
+    """A setting about TLS, or a parameter in one. `ending` has the letters after the prefix."""
 
     name: str
     ending: str
     value: str
 
 
-def tls_settings(
-    settings: Settings, address: Key, own: Tls = Tls.UNSPECIFIED, *, has_string: bool = False
-) -> TlsSettings:
-    """Return the demands for an address whose value demands `own`, and may be a driver's string."""
-    modes: dict[str, Tls] = {}
-    switches: list[str] = []
-    others: list[_Setting] = []
-    unknown: list[str] = []
-    is_vague = has_string and not names_service(address.prefixes.shared)
-    for setting in _about_tls(settings, address, has_string=has_string):
+class SeparateTls(NamedTuple):
+    """What some settings demand.
+
+    names: the settings that demand it.
+    unknown: the settings that may demand more.
+    """
+
+    demands: Demands = Demands()
+    names: tuple[str, ...] = ()
+    unknown: tuple[str, ...] = ()
+
+
+def settings_of(settings: Settings, address: Key, *, is_string: bool = False) -> list[TlsSetting]:
+    """Return the TLS settings of an address. `is_string` means that its value is a driver's."""
+    found = list(_collect(settings, address, is_string=is_string))
+    if is_string and not names_service(prefixes_of(address).shared):
+        return [setting for setting in found if re.fullmatch(_ENDING_FOR_CLIENT, setting.ending)]
+    return found
+
+
+def interpret(settings: Iterable[TlsSetting], own: Tls = Tls.UNSPECIFIED) -> SeparateTls:
+    """Return what the TLS settings of one connection demand, if its address demands `own`."""
+    found = _Sorted(settings)
+    mode = max([own, *found.modes.values()])
+    if mode is Tls.OFF and not found.switches:
+        return SeparateTls(unknown=(*found.unknown_modes,))
+    unknown = (*found.unknown_modes, *found.unknown_others)
+    files = [setting.name for setting in found.files.values()]
+    tls = _demanded(mode, found)
+    if tls is Tls.UNSPECIFIED:
+        # For some drivers, a check or a file turns TLS on. Others ignore them.
+        return SeparateTls(unknown=(*unknown, *found.strict_checks, *files))
+    ca, cert, key = map(found.path, _FILES)
+    names = (*found.modes, *found.switches, *files, *found.lax_checks, *found.strict_checks)
+    return SeparateTls(Demands(tls, ca, cert=cert, key=key), names, unknown)
+
+
+class _Sorted:
+    """The names of some TLS settings, sorted into the kinds in the module's docstring."""
+
+    def __init__(self, settings: Iterable[TlsSetting]) -> None:
+        # A switch that is off counts as the mode OFF.
+        self.modes: dict[str, Tls] = {}
+        self.switches: list[str] = []
+        self.files: dict[_Ending, TlsSetting] = {}
+        self.lax_checks: list[str] = []
+        self.strict_checks: list[str] = []
+        self.unknown_modes: list[str] = []
+        self.unknown_others: list[str] = []
+        for setting in settings:
+            self._add(setting)
+        if (_Ending.CERT in self.files) != (_Ending.KEY in self.files):
+            # Alone, `SSL_CERT` often means the server's authority.
+            alone = self.files.pop(_Ending.CERT, None) or self.files.pop(_Ending.KEY)
+            self.unknown_others.append(alone.name)
+
+    def path(self, ending: _Ending) -> str:
+        """Return the path of a file, or "" if no setting names it."""
+        return self.files[ending].value if ending in self.files else ""
+
+    def _add(self, setting: TlsSetting) -> None:
+        ending = _ending_of(setting)
+        if ending in (_Ending.SWITCH, _Ending.OFF_SWITCH):
+            self._add_switch(setting, on_words=ON if ending is _Ending.SWITCH else OFF)
+        elif ending in (_Ending.CHECK, _Ending.NO_CHECK):
+            is_lax = setting.value.lower() in (OFF if ending is _Ending.CHECK else ON)
+            checks = self.lax_checks if is_lax else self.strict_checks
+            checks.append(setting.name)
+        elif ending in _FILES and setting.value.startswith("/") and ending not in self.files:
+            self.files[ending] = setting
+        elif may_demand(setting.ending, setting.value):
+            self.unknown_others.append(setting.name)
+
+    def _add_switch(self, setting: TlsSetting, on_words: Sequence[str]) -> None:
         name, word = setting.name, setting.value.lower().replace("_", "-")
-        if is_vague and not re.fullmatch(_ABOUT_CLIENT, setting.ending):
-            continue
-        if not re.fullmatch(f"{_SWITCH}|{_OFF_SWITCH}", setting.ending):
-            others.append(setting)
-        elif word in (OFF if re.fullmatch(_OFF_SWITCH, setting.ending) else ON):
-            switches.append(name)
-        elif word in ON or word in _MODES:
-            modes[name] = max(_MODES.get(word, Tls.OFF), modes.get(name, Tls.OFF))
+        if word in on_words:
+            self.switches.append(name)
+        elif word in _MODES or word in ON:
+            # One setting may have several parameters.
+            self.modes[name] = max(_MODES.get(word, Tls.OFF), self.modes.get(name, Tls.OFF))
         else:
-            unknown.append(name)
-    mode = max([own, *modes.values()])
-    if mode is Tls.OFF and not switches:
-        return TlsSettings(Demands(), (), tuple(unknown))
-    found = _with_others(mode, others, is_on=bool(switches))
-    names = (*modes, *switches, *found.names) if found.demands.tls else ()
-    return TlsSettings(found.demands, names, (*unknown, *found.unknown))
+            self.unknown_modes.append(name)
 
 
-def _with_others(mode: Tls, others: list[_Setting], *, is_on: bool) -> TlsSettings:
-    """Return the demands of a mode or a switch, together with the files and the checks."""
-    files: dict[str, _Setting] = {}
-    lax: list[str] = []
-    strict: list[str] = []
-    unknown: list[str] = []
-    for setting in others:
-        name, ending, value = setting
-        field = next((field for field in _FILES if re.fullmatch(_FILES[field], ending)), "")
-        if field and value.startswith("/") and field not in files:
-            files[field] = setting
-        elif re.fullmatch(f"{_CHECK}|{_NO_CHECK}", ending):
-            is_lax = value.lower() in (OFF if re.fullmatch(_CHECK, ending) else ON)
-            (lax if is_lax else strict).append(name)
-        elif may_demand(ending, value):
-            unknown.append(name)
-    if ("cert" in files) != ("key" in files):
-        # Alone, `SSL_CERT` often means the server's authority.
-        unknown.append((files.pop("cert", None) or files.pop("key")).name)
-    if mode >= Tls.ENCRYPTED and not (is_on or strict):
+def _ending_of(setting: TlsSetting) -> _Ending:
+    matches = (ending for ending, pattern in _ENDINGS if re.fullmatch(pattern, setting.ending))
+    return next(matches, _Ending.UNKNOWN)
+
+
+def _demanded(mode: Tls, found: _Sorted) -> Tls:
+    """Return the TLS for the strictest mode, together with the switches, files and checks."""
+    if mode >= Tls.ENCRYPTED and not (found.switches or found.strict_checks):
         # With a CA file, libpq checks the chain even in the mode `require`.
-        tls = max(mode, Tls.VERIFIED_CA) if "ca" in files else mode
-    elif mode >= Tls.ENCRYPTED or is_on or (files and mode is not Tls.PREFERRED):
-        tls = max(mode, Tls.ENCRYPTED if lax and not strict else Tls.VERIFIED)
-    else:
-        # For some drivers, these turn TLS on. Others ignore them.
-        return TlsSettings(
-            Demands(), (), (*unknown, *strict, *(one.name for one in files.values()))
-        )
-    paths = {field: setting.value for field, setting in files.items()}
-    demands = Demands(
-        tls, paths.get("ca", ""), cert=paths.get("cert", ""), key=paths.get("key", "")
-    )
-    names = (*(setting.name for setting in files.values()), *lax, *strict)
-    return TlsSettings(demands, names, tuple(unknown))
+        return max(mode, Tls.VERIFIED_CA) if _Ending.CA in found.files else mode
+    is_on = mode >= Tls.ENCRYPTED or found.switches or (found.files and mode is not Tls.PREFERRED)
+    if not is_on:
+        return Tls.UNSPECIFIED
+    accepts_any_certificate = found.lax_checks and not found.strict_checks
+    return max(mode, Tls.ENCRYPTED if accepts_any_certificate else Tls.VERIFIED)
 
 
-def _about_tls(settings: Settings, address: Key, *, has_string: bool) -> Iterator[_Setting]:
-    """Yield the settings about the TLS of an address, and the parameters in the other ones."""
+def _collect(settings: Settings, address: Key, *, is_string: bool) -> Iterator[TlsSetting]:
     service = address.backing_service
     schemes = ("rediss://", "amqps://", *(["https://"] if service and service.serves_http else []))
     for key, words in _with_prefix(settings, address):
         value, ending = settings.values[key.name], "".join(words)
         if value.lower() in ("", "null") or key.name in libpq.VARIABLES.values():
             continue
-        if re.fullmatch(_SCHEME, ending):
+        if ending in _SCHEME_ENDINGS:
             if value.lower().removesuffix("://") in TLS_SCHEMES:
-                yield _Setting(key.name, "tls", "true")
+                yield TlsSetting(key.name, "tls", "true")
         elif _is_about_tls(words, value) and not (key.is_address and "://" in value):
-            yield _Setting(key.name, ending, value)
+            yield TlsSetting(key.name, ending, value)
         # A driver's string is complete, so only a host learns from the URL beside it.
-        elif not (has_string and (key.name == address.name or "://" in value)):
-            for name, text in re.findall(_PARAMETER, "" if key.is_skipped else value):
-                yield _Setting(key.name, re.sub("[_-]", "", name.lower()), text)
-            if value.startswith(schemes) and key.prefixes.shared == address.prefixes.shared:
-                yield _Setting(key.name, "tls", "true")
+        elif not (is_string and (key.name == address.name or "://" in value)):
+            for name, text in re.findall(_TLS_PARAMETER, "" if key.is_skipped else value):
+                yield TlsSetting(key.name, re.sub("[_-]", "", name.lower()), text)
+            if value.startswith(schemes) and prefixes_of(key).shared == prefixes_of(address).shared:
+                yield TlsSetting(key.name, "tls", "true")
 
 
 def _is_about_tls(words: Sequence[str], value: str = "") -> bool:
     is_on = value.lower() in (*ON, "require", "required")
-    return any(re.fullmatch(f"{_WORD}|{_VAGUE_WORD}" if is_on else _WORD, word) for word in words)
+    return any(re.fullmatch(_TLS_WORD, word) or (is_on and word in _VAGUE_WORDS) for word in words)
 
 
 def _with_prefix(settings: Settings, address: Key) -> Iterator[tuple[Key, tuple[str, ...]]]:
     """Yield each setting that has a prefix of an address, with its words after the longest one."""
     seen: set[str] = set()
-    for prefix in filter(None, map("".join, address.prefixes)):
+    for prefix in map("".join, prefixes_of(address).distinct):
         keys = (key_named(name) for name in settings.starting_with(prefix) if name not in seen)
         rests = {key: rest for key in keys if (rest := _after(prefix, key.words)) is not None}
         seen.update(key.name for key in rests)
         # `DB_ANALYTICS_SSL` belongs to `DB_ANALYTICS_HOST`, but `DB_SSL_HOST` is not a server.
         addresses = (key for key in rests if key.is_address and not _is_about_tls(rests[key]))
-        foreign = {_after(prefix, key.prefixes.shared) for key in addresses}
+        of_other_servers = {_after(prefix, prefixes_of(key).shared) for key in addresses}
         for key, rest in rests.items():
-            if not any(rest[:end] in foreign for end in range(1, len(rest) + 1)):
+            if not any(rest[:end] in of_other_servers for end in range(1, len(rest) + 1)):
                 yield key, rest
 
 
 def _after(prefix: str, words: tuple[str, ...]) -> tuple[str, ...] | None:
-    """Return the words after some letters. These may end inside `DBSSL`, but not inside `DBT`."""
+    """Return the words after some letters, or None if the words do not start with these.
+
+    The letters may end inside a word only before TLS: `db` fits `DBSSL`, but not `DBT`.
+    """
     for position, word in enumerate(words):
         if not prefix:
             return words[position:]
         if not prefix.startswith(word):
             rest = word.removeprefix(prefix)
-            return (rest, *words[position + 1 :]) if re.fullmatch(_WORD, rest) else None
+            return (rest, *words[position + 1 :]) if re.fullmatch(_TLS_WORD, rest) else None
         prefix = prefix.removeprefix(word)
     return ()

@@ -21,7 +21,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.core.secret_names import password_start
 from service_precheck.net.addresses import is_address, is_name, one_spelling
 
-from .keys import products_in
+from .words import products_in
 
 # A longer list of hosts is cut.
 MAX_ALTERNATIVES = 10

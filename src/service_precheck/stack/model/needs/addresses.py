@@ -45,6 +45,8 @@ _Setting = tuple[Candidate, Origin, str]
 MIN_OWNERS = 3
 MIN_USUAL_PORT = 80
 _SHELL_VARIABLE = re.compile(r"\$(?:(\w++)|\{(\w++)(?::?-[^${}]*+)?\})")
+# `APP_HOST` is the application's own name.
+_OWN_CONNECTIONS = ("", "app", "base", "http", "server", "web")
 _LONG_OPTION = re.compile(r"--|-[\w.-]{4}")
 _NO_SERVER = re.compile(
     r"localhost(\..*)?|(127|0)\.[\d.]+|\d+\.\d+(\.\d+)?|kubernetes(\.default.*)?"
@@ -251,7 +253,8 @@ def _may_name_service(found: Candidate) -> bool:
     """Return True if a setting hardly has the name of a Service by accident."""
     if found.key.is_name:
         return False
-    return not found.host.isalnum() or found.key.is_named_after(found.host)
+    # The host `cart` may be in `CART` or in `CART_SERVICE`.
+    return not found.host.isalnum() or "".join(found.key.words).endswith((found.host, "service"))
 
 
 def _is_misspelt(found: Candidate, namespace: str, stack: Stack) -> bool:
@@ -279,7 +282,8 @@ def _is_other_server(found: Candidate, namespace: str, stack: Stack, *, is_setti
         return has_port and not found.scheme
     if key.names_backing_service and not found.scheme and not host.endswith(DATABASE_FILES):
         return True
-    return key.is_other_server(has_port=has_port)
+    is_named = key.ending in ("host", "hosts", "endpoint")
+    return key.connection not in _OWN_CONNECTIONS and (has_port or is_named)
 
 
 @once_per_stack
