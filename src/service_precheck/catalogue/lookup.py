@@ -23,6 +23,12 @@ def default_port(scheme: str) -> int | None:
     return service.default_port
 
 
+def scheme_over_tls(scheme: str) -> str:
+    """Return `rediss` for `redis`, or else the same scheme if its service has no second one."""
+    service = service_named(scheme)
+    return service.tls.name if service and service.tls else scheme
+
+
 def tls_schemes() -> list[str]:
     """Return the schemes of services over TLS, with their aliases."""
     names = []

@@ -3,7 +3,7 @@
 from enum import Enum, auto
 from typing import NamedTuple
 
-from service_precheck.core.errors import InvalidInput
+from service_precheck.core.errors import ErrorKind, InvalidInput
 from service_precheck.core.secrets import NO_PASSWORD, Password
 
 from .demands import Demands
@@ -49,6 +49,11 @@ class Unsupported(NamedTuple):
     is_doubt: bool = False
 
 
+def doubt(problem: str, unless: Remedy | None = None) -> Unsupported:
+    """Return a reason to send no password. The problem names settings, but quotes no value."""
+    return Unsupported(InvalidInput(problem, kind=ErrorKind.CREDENTIALS), unless, is_doubt=True)
+
+
 class Sources(NamedTuple):
     """The names of the settings that have supplied the fields of a connection.
 
@@ -61,11 +66,12 @@ class Sources(NamedTuple):
     password: str = ""
     database: str = ""
     others: tuple[str, ...] = ()
+    tls: tuple[str, ...] = ()
 
     @property
     def names(self) -> tuple[str, ...]:
         """Each of the names once."""
-        names = (*self.address, self.user, self.password, self.database, *self.others)
+        names = (*self.address, self.user, self.password, self.database, *self.others, *self.tls)
         return tuple(dict.fromkeys(filter(None, names)))
 
 

@@ -83,6 +83,15 @@ class Demands(NamedTuple):
     key_retrieval: bool = True
     is_inherited: bool = False
 
+    def with_more(self, more: "Demands") -> "Demands":
+        """Return these demands with the stricter mode of TLS, and with the files that they lack."""
+        return self._replace(
+            tls=max(self.tls, more.tls),
+            ca=self.ca or more.ca,
+            cert=self.cert or more.cert,
+            key=self.key if self.cert else more.key,
+        )
+
 
 def cannot_honour(setting: str) -> InvalidInput:
     """Return the error for a setting such as `?sslcrl=`."""

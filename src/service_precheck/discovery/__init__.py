@@ -2,7 +2,7 @@
 
 | module | what it knows |
 |---|---|
-| `guesses` | `search(settings)`: the servers with their evidence, and the skipped settings |
+| `search` | the servers for `auto`, with their evidence, and the skipped settings |
 | `choices` | which logins `auto#login` uses for one of these servers |
 | `named` | which server `env(NAME)` means |
 | `logins` | the whole connection to which a setting belongs |
@@ -10,7 +10,9 @@
 | `tls` | what separate settings such as `DB_SSLMODE` demand |
 | `servers` | which kind of server a setting names, and its port |
 | `values` | which hosts a value contains |
+| `prefixes` | which settings belong to the same connection |
 | `keys` | what the name of a setting says; the stack's commands use it, too |
+| `words` | which products and categories the words of a name mean |
 | `settings` | how to find a setting in any spelling |
 | `formats` | which settings the text of a configuration file contains |
 """

@@ -3,39 +3,41 @@
 from collections.abc import Iterator
 from contextlib import suppress
 
-from service_precheck.connections.connection import Connection, Remedy, Unsupported
+from service_precheck.connections.connection import Connection, Remedy, Unsupported, doubt
 from service_precheck.connections.demands import Tls, may_demand
 from service_precheck.connections.hosts import Host
 from service_precheck.core.errors import UsageError
 from service_precheck.net.addresses import one_spelling
 
-from .guesses import Guess
 from .keys import key_named
 from .logins import Server, has_login, server_in
-from .partners import doubt
 from .prefixes import prefixes_of
-from .servers import servers_in
-from .settings import Settings, shown
+from .search import Guess
+from .servers import ServerIndex
+from .settings import shown
 from .values import Skip
 
 # If more settings name one server, the others do not count for its login.
 MAX_SETTINGS = 20
 
 
-def logins_for(settings: Settings, guess: Guess) -> list[tuple[Guess, Server]]:
+def logins_for(index: ServerIndex, guess: Guess) -> list[tuple[Guess, Server]]:
     """Return the logins to a server that `auto` has found: none, or one for each database.
 
     Each comes with its share of the guess's settings.
     """
-    servers = _logins(settings, guess)
+    servers = _logins(index, guess)
     if not servers:
         return []
     doubts = tuple(_conflicts([server.connections[0] for server in servers]))
     best, *others = sorted(_preferring_strings(servers), key=_strictness, reverse=True)
-    if _borrows_password(best.connections[0]) and _has_others(settings, guess):
+    if _borrows_password(best.connections[0]) and _has_others(index, guess):
         doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
     if doubts:
-        doubtful = [one._replace(unsupported=one.unsupported + doubts) for one in best.connections]
+        doubtful = [
+            connection._replace(unsupported=connection.unsupported + doubts)
+            for connection in best.connections
+        ]
         return [(guess, best._replace(connections=doubtful))]
     # Redis always has its numbered databases.
     by_database = {best.connections[0].database: best}
@@ -43,20 +45,20 @@ def logins_for(settings: Settings, guess: Guess) -> list[tuple[Guess, Server]]:
         if server.connections[0].database and _is_complete(server):
             by_database.setdefault(server.connections[0].database, server)
     further = [server for server in by_database.values() if server is not best]
-    rest = tuple(name for name in guess.settings if name not in {one.setting for one in further})
+    taken = {server.setting for server in further}
+    rest = tuple(name for name in guess.settings if name not in taken)
     shares = [(guess._replace(settings=(server.setting,)), server) for server in further]
     return [(guess._replace(settings=rest), best), *shares]
 
 
-def _logins(settings: Settings, guess: Guess) -> list[Server]:
+def _logins(index: ServerIndex, guess: Guess) -> list[Server]:
     """Return a server for each setting of a guess that has a login."""
     servers = []
     for name in guess.settings[:MAX_SETTINGS]:
         with suppress(Skip, UsageError):
-            key = key_named(name)
-            server = server_in(settings, key, servers_in(settings, key), settings.exact)
+            server = server_in(index, key_named(name), index.settings.exact)
             at_guess = (_at(guess, connection) for connection in server.connections)
-            if connections := [one for one in at_guess if one.hosts and has_login(one)]:
+            if connections := [found for found in at_guess if found.hosts and has_login(found)]:
                 servers.append(Server(name, guess.addresses, connections))
     return servers
 
@@ -67,15 +69,13 @@ def _borrows_password(connection: Connection) -> bool:
     return bool(variable) and connection.sources.password == variable
 
 
-def _has_others(settings: Settings, guess: Guess) -> bool:
+def _has_others(index: ServerIndex, guess: Guess) -> bool:
     """Return True if the settings name another server of the same kind."""
-    for name in settings.values:
-        with suppress(Skip):
-            for address in servers_in(settings, key_named(name)):
-                is_other = (address.host, address.port) not in guess.places
-                if is_other and address.service is guess.addresses[0].service:
-                    return True
-    return False
+    addresses = (address for name in index.settings.values for address in index.readable(name))
+    return any(
+        address.service is guess.addresses[0].service and address.place not in guess.places
+        for address in addresses
+    )
 
 
 def _at(guess: Guess, connection: Connection) -> Connection:
@@ -92,7 +92,11 @@ def _preferring_strings(servers: list[Server]) -> list[Server]:
     """Leave out `DB_HOST` beside `DB_URL`, which says the same more exactly."""
     strings = [server for server in servers if not server.connections[0].is_inferred]
     prefixes = {prefixes_of(key_named(server.setting)).shared for server in strings}
-    others = [one for one in servers if prefixes_of(key_named(one.setting)).shared not in prefixes]
+    others = [
+        server
+        for server in servers
+        if prefixes_of(key_named(server.setting)).shared not in prefixes
+    ]
     return strings + others
 
 
@@ -105,7 +109,7 @@ def _is_complete(server: Server) -> bool:
 def _strictness(server: Server) -> tuple[bool, bool, Tls, bool]:
     """Return a rank for the logins to one server. The strictest complete one has the highest."""
     first = server.connections[0]
-    has_unknown_demand = any(may_demand(one.name, one.value) for one in first.unknown)
+    has_unknown_demand = any(may_demand(name, value) for name, value, _ in first.unknown)
     may_demand_more = bool(first.unsupported) or has_unknown_demand
     return _is_complete(server), may_demand_more, first.demands.tls, bool(first.database)
 

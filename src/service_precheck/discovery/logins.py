@@ -1,41 +1,56 @@
 """Return the whole connection to which a setting belongs, with its login and its TLS settings.
 
-There are three steps. `connections` reads the setting's own value, `partners` adds the credentials
-and the database, and `tls` adds the separate demands. `Connection.sources` names every setting that
-took part.
+There are three steps. First, the setting's own value gives a connection:
+
+| the value | example | its connection |
+|---|---|---|
+| a driver's string | `postgres://app@db/shop` | as the driver reads it |
+| a URL with a general scheme | `http://app@logs:9200` | as the clients of its service read it |
+| hosts | `db:5432` | one for each service that may be there |
+
+In the last two rows, only a name or a port shows the protocol, so the connection `is_inferred`.
+
+Second, `partners.py` supplies the login and the database. Third, `tls.py` supplies the separate
+demands. Both only add to the value's own fields, and never weaken its demands. `Connection.sources`
+names every setting that took part.
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
+from urllib.parse import urlencode
 
-from service_precheck.catalogue.lookup import default_port, service_named
-from service_precheck.catalogue.rows import Category, KnownService
+from service_precheck.catalogue.lookup import default_port, scheme_over_tls
+from service_precheck.catalogue.rows import Category
 from service_precheck.connections import reader
-from service_precheck.connections.connection import Connection, Remedy, Sources, Unsupported
+from service_precheck.connections.connection import Connection, Remedy, Unsupported, doubt
 from service_precheck.connections.demands import Demands, Tls
 from service_precheck.connections.formats import url
 from service_precheck.connections.formats.parts import Parts
-from service_precheck.connections.hosts import Host
+from service_precheck.connections.hosts import Host, read_host
 from service_precheck.connections.kinds import Format, Kind, kind_of
 from service_precheck.connections.text import Text
+from service_precheck.core.secrets import NO_PASSWORD, Password
 from service_precheck.net.addresses import host_port, one_spelling
 
 from . import tls
-from .guesses import connection_to
 from .keys import Key
-from .partners import SERVICES, Partners, doubt
-from .servers import USUAL_DATABASES, assuming
+from .partners import LOGIN_RULES, supplement
+from .search import connection_to
+from .servers import USUAL_DATABASES, ServerIndex, assuming
 from .settings import Settings, shown
 from .values import GENERAL_SCHEMES, Address, Skip, strings_in
 
-# Quotes, placeholders such as `${DB_PASSWORD}`, and secrets that something else must decrypt.
-_UNFINISHED = (
-    r"""".*"|'.*'|.*\$\{\w.*\}.*|\$\(.*\)|\$[A-Z][A-Z_]+|<%.*%>|\{\{.*\}\}|%env\(.*\)%"""
-    r"|ENC\(.*\)|\{cipher\}.*|vault:.*#.*"
+# The application replaces such a value before it logs in.
+_PLACEHOLDERS = (
+    r"""".*"|'.*'""",  # quotes, which `docker run --env-file` keeps
+    r".*\$\{\w.*\}.*|\$\(.*\)|\$[A-Z][A-Z_]+",  # ${NAME}, $(NAME), $NAME
+    r"<%.*%>|\{\{.*\}\}|%env\(.*\)%",  # templates
+    r"ENC\(.*\)|\{cipher\}.*|vault:.*#.*",  # Jasypt, Spring Cloud, Bank-Vaults
 )
-# The health checks and the queries of Elasticsearch and ClickHouse.
+# The health checks and the queries of Elasticsearch and ClickHouse
 _ENDPOINT = r"/_|/ping\b|/replicas_status\b|[?&]query="
+_LONGER_VALUE = "the value contains more than this string"
 
 
 class Server(NamedTuple):
@@ -51,85 +66,119 @@ def has_login(connection: Connection) -> bool:
     return bool(connection.sources.password or connection.primary_name)
 
 
-def server_in(
-    settings: Settings, key: Key, addresses: list[Address], environment: Mapping[str, str]
-) -> Server:
-    """Return the connections for a setting that has these addresses. Raises UsageError and Skip."""
+def server_in(index: ServerIndex, key: Key, environment: Mapping[str, str]) -> Server:
+    """Return the server in a setting that has addresses. Raises UsageError and Skip.
+
+    `environment` may contain the variables of libpq.
+    """
+    addresses, value = index.addresses(key), index.settings.values[key.name]
     if len({address.service for address in addresses if not address.is_assumed}) > 1:
         raise Skip("one login cannot be for several kinds of servers")
-    name, value = key.name, settings.values[key.name]
     if kind_of(value).format is Format.BARE and "://" not in value:
-        found = _for_hosts(key, addresses, environment)
+        connections = _for_hosts(key, addresses, environment)
     else:
         texts = [text.outline for text in reader.brokers_in(Text(value))] or strings_in(value)
-        found = [_for_string(text, addresses, environment) for text in texts]
-    sources = Sources((name, *addresses[0].partners))
-    completed = [_complete(settings, key, one._replace(sources=sources)) for one in found]
-    return Server(name, addresses, completed)
+        connections = [_for_string(text, addresses, environment) for text in texts]
+    connections = [_with_partners(index, key, connection) for connection in connections]
+    connections = [with_tls(index.settings, key, connection) for connection in connections]
+    return Server(key.name, addresses, connections)
 
 
 def _for_hosts(
     key: Key, addresses: list[Address], environment: Mapping[str, str]
 ) -> list[Connection]:
     """Return a connection for each service that may be at some hosts."""
-    if key.category is Category.DATABASE and not any(one.service for one in addresses):
-        addresses = [one for address in addresses for one in assuming(address, *USUAL_DATABASES)]
-    services = dict.fromkeys(address.service for address in addresses)
-    first, *others = (
-        _inferred([one for one in addresses if one.service is service], "", environment)
-        for service in services
-    )
+    if key.category is Category.DATABASE and not any(address.service for address in addresses):
+        addresses = [
+            usual for address in addresses for usual in assuming(address, *USUAL_DATABASES)
+        ]
+    connections = []
+    for service in dict.fromkeys(address.service for address in addresses):
+        own = [address for address in addresses if address.service is service]
+        if kind := _reader_for(own[0]):
+            connections.append(_with_reader(Parts(kind), own, environment))
+        else:
+            connections.append(_without_reader(own))
     # If MySQL may be there instead of PostgreSQL, it must not evade PGSSLMODE.
+    first, *others = connections
     return [first, *(other._replace(demands=first.demands) for other in others)]
 
 
 def _for_string(text: str, addresses: list[Address], environment: Mapping[str, str]) -> Connection:
     """Return the connection for one URL or connection string. Raises UsageError and Skip."""
-    connection = reader.read(Text(text), environment)
-    hosts = {(one_spelling(host.name), host.port) for host in connection.hosts}
-    own = [one for one in addresses if hosts & {(one.host, one.port), (one.host, None)}]
-    # In JSON or a list of options, all text before the first URL passes for its scheme.
-    if not own or not re.fullmatch(r"[\w+-]+", connection.scheme):
-        raise Skip("the value contains more than this string")
-    if re.search(_ENDPOINT, f"{connection.path}?{connection.query}"):
+    kind = kind_of(text)
+    rest = Text(text)[len(kind.prefix) :]
+    after_login = rest.outline.rpartition("@")[2]
+    if kind.format is Format.URL and not kind.service and re.search(_ENDPOINT, after_login):
         raise Skip("it is a request, and not the address of a server")
-    service = own[0].service
-    if connection.scheme in GENERAL_SCHEMES or (service and not _has_login_at(own[0])):
-        return _inferred(own, text, environment)
+    is_general = kind.scheme in GENERAL_SCHEMES
+    if is_general and (of_service := _reader_for(addresses[0])):
+        parts = url.split(rest, of_service)
+        return _with_reader(parts, _at(map(read_host, parts.hosts), addresses), environment)
+    connection = reader.read(Text(text), environment)
+    # In JSON or a list of options, all text before the first URL passes for its scheme.
+    if not re.fullmatch(r"[\w+-]+", connection.scheme):
+        raise Skip(_LONGER_VALUE)
+    own = _at(connection.hosts, addresses)
+    if is_general or not _can_log_in_at(own[0]):
+        return _without_reader(own, connection.user, connection.password)
     return connection
 
 
-def _has_login_at(address: Address) -> bool:
+def _at(hosts: Iterable[Host], addresses: list[Address]) -> list[Address]:
+    """Return the addresses of a setting that belong to one of its strings. Raises Skip."""
+    places = {(one_spelling(name), port) for name, port in hosts}
+    own = [address for address in addresses if places & {address.place, (address.host, None)}]
+    if not own:
+        raise Skip(_LONGER_VALUE)
+    return own
+
+
+def _can_log_in_at(address: Address) -> bool:
     """Return False for ClickHouse's native port, and for a scheme that only other tools have."""
-    assert address.service
-    return not address.is_native_port and not address.service.substitutes
+    return not (address.is_native_port or (address.service and address.service.substitutes))
 
 
-def _inferred(addresses: list[Address], text: str, environment: Mapping[str, str]) -> Connection:
-    """Return the connection for the hosts of one service. `text` may be their general URL."""
-    first, service = addresses[0], addresses[0].service
-    hosts = tuple(Host(address.host, address.port) for address in addresses)
-    if service and service.name in (*SERVICES, "sentinel") and _has_login_at(first):
-        # The reader knows the service's parameters, and libpq's variables.
-        kind = Kind(Format.URL, service.name)
-        parts = url.split(Text(text.partition("://")[2]), kind) if text else Parts(kind)
-        found = reader.interpret(
-            parts._replace(hosts=tuple(host_port(one.host, one.port or 0) for one in addresses)),
-            environment,
-        )
+def _reader_for(address: Address) -> Kind | None:
+    """Return the kind of URL for an address, if the gate finds logins for its service."""
+    name = address.service.name if address.service else ""
+    has_login_rules = name in (*LOGIN_RULES, "sentinel")
+    return Kind(Format.URL, name) if has_login_rules and _can_log_in_at(address) else None
+
+
+def _with_reader(
+    parts: Parts, addresses: list[Address], environment: Mapping[str, str]
+) -> Connection:
+    """Return the connection as the service's reader, which knows its parameters, understands it."""
+    hosts = tuple(host_port(address.host, address.port or 0) for address in addresses)
+    return _inferred(reader.interpret(parts._replace(hosts=hosts), environment), addresses)
+
+
+def _without_reader(
+    addresses: list[Address], user: str = "", password: Password = NO_PASSWORD
+) -> Connection:
+    """Return the connection of plain `auto`, with the credentials unless it only checks a port."""
+    connection = connection_to(addresses[0]._replace(uses_tls=False))
+    if connection.scheme:
+        connection = connection._replace(user=user, password=password)
+    return _inferred(connection, addresses)
+
+
+def _inferred(connection: Connection, addresses: list[Address]) -> Connection:
+    """Return a connection at the addresses of one service, with the TLS that these imply."""
+    scheme, demands = connection.scheme, connection.demands
+    if addresses[0].uses_tls or _has_tls_port(addresses[0]):
+        scheme, demands = scheme_over_tls(scheme), demands.with_more(Demands(Tls.VERIFIED))
+    elif addresses[0].is_http and demands.tls is Tls.UNSPECIFIED:
+        demands = Demands(Tls.OFF)
+    return connection._replace(
+        scheme=scheme,
+        hosts=tuple(Host(*address.place) for address in addresses),
         # libpq's password belongs to `PGHOST`.
-        found = found._replace(password_variable="")
-    else:
-        found = connection_to(first._replace(uses_tls=False))
-        if text and found.scheme:
-            written = reader.read(Text(text), {})
-            found = found._replace(user=written.user, password=written.password)
-    found = found._replace(hosts=hosts, is_inferred=True)
-    if first.uses_tls or _has_tls_port(first):
-        return _demanding(found, Demands(Tls.VERIFIED))
-    if first.is_http and not found.demands.tls:
-        return found._replace(demands=Demands(Tls.OFF))
-    return found
+        password_variable="",
+        demands=demands,
+        is_inferred=True,
+    )
 
 
 def _has_tls_port(address: Address) -> bool:
@@ -142,75 +191,59 @@ def _has_tls_port(address: Address) -> bool:
     return service.tls is not None and address.port == service.tls.port
 
 
-def _complete(settings: Settings, key: Key, connection: Connection) -> Connection:
-    """Return a connection with the fields from its partners."""
-    service = _service_of(connection)
-    known = service and SERVICES.get(service.name)
-    # For other services, a user alone may be a token.
-    if connection.password or connection.default_password or (connection.user and not known):
-        connection = connection._replace(sources=connection.sources._replace(password=key.name))
-    if known:
-        connection = Partners(settings, key).complete(connection, known)
-    if connection.password_variable and connection.user:
-        connection = _with_libpq_password(settings, connection)
-    unsupported = (*connection.unsupported, *_unfinished_fields(connection))
-    return with_tls(settings, key, connection._replace(unsupported=unsupported))
+def _with_partners(index: ServerIndex, key: Key, own: Connection) -> Connection:
+    """Return the connection from a setting's value, with the fields that its partners supply."""
+    login, database, auth_source, sentinels, sources = supplement(index, key, own)
+    user, password = own.user or login.user.value, own.password or login.password
+    database_name = own.database or database.value
+    primary_name = own.primary_name or sentinels.primary.value
+    parameters = {"authSource": auth_source.value} if auth_source.source else {}
+    # A demand such as `?targetServerType=` needed only a user.
+    supplied = (Remedy.USER,) if sources.user and sources.password else ()
+    unsupported = [setting for setting in own.unsupported if setting.unless not in supplied]
+    unsupported += (*sentinels.doubts, *login.doubts)
+    if sources.password or primary_name:
+        unsupported += _placeholders(user, password, database_name)
+    return own._replace(
+        user=user,
+        password=password,
+        password_file=login.password_file,
+        database=database_name,
+        query="&".join(filter(None, (own.query, urlencode(parameters, errors="replace")))),
+        primary_name=primary_name,
+        sentinel_user=own.sentinel_user or sentinels.user.value,
+        sentinel_password=own.sentinel_password or Password(sentinels.password.value),
+        sources=sources,
+        unsupported=tuple(unsupported),
+    )
 
 
-def _unfinished_fields(connection: Connection) -> Iterator[Unsupported]:
+def _placeholders(user: str, password: Password, database: str) -> Iterator[Unsupported]:
     """Yield a doubt for each field that the application may change before it logs in."""
     fields = (
-        ("user", connection.user, Remedy.USER),
-        ("password", connection.password.reveal(), Remedy.PASSWORD),
-        ("database", connection.database, Remedy.DATABASE),
+        ("user", user, Remedy.USER),
+        ("password", password.reveal(), Remedy.PASSWORD),
+        ("database", database, Remedy.DATABASE),
     )
     for field, text, remedy in fields:
-        if has_login(connection) and re.fullmatch(_UNFINISHED, text):
+        if re.fullmatch("|".join(_PLACEHOLDERS), text):
             yield doubt(f"the {field} is in quotes, or is only a placeholder", remedy)
 
 
-def _with_libpq_password(settings: Settings, connection: Connection) -> Connection:
-    """Let a URL without a password use PGPASSWORD, unless that is for another server."""
-    if connection.password or connection.password_file:
-        return connection
-    sources = connection.sources._replace(password=connection.password_variable)
-    host, user = settings.values.get("PGHOST"), settings.values.get("PGUSER")
-    hosts = {one_spelling(one.name) for one in connection.hosts}
-    if (not host or one_spelling(host) in hosts) and user in (None, "", connection.user):
-        return connection._replace(sources=sources)
-    unclear = doubt("PGPASSWORD belongs to another server or user", Remedy.PASSWORD)
-    return connection._replace(sources=sources, unsupported=(*connection.unsupported, unclear))
-
-
-def with_tls(settings: Settings, key: Key, connection: Connection) -> Connection:
-    """Return a connection with the separate TLS settings. They never weaken its own."""
-    found = tls.interpret(
-        tls.settings_of(settings, key, is_string=not connection.is_inferred), connection.demands.tls
+def with_tls(settings: Settings, key: Key, own: Connection) -> Connection:
+    """Return a connection with the demands of its separate TLS settings."""
+    found = tls.settings_of(settings, key, is_string=not own.is_inferred)
+    demands, names, unknown = tls.interpret(found, own.demands.tls)
+    if not (names or unknown):
+        return own
+    doubts = []
+    if unknown:
+        problem = f"the gate does not understand the TLS setting {shown(unknown[0])}"
+        doubts.append(doubt(problem, Remedy.TLS_MODE))
+        demands = demands.with_more(Demands(Tls.VERIFIED))
+    return own._replace(
+        scheme=scheme_over_tls(own.scheme),
+        demands=own.demands.with_more(demands),
+        sources=own.sources._replace(tls=names),
+        unsupported=(*own.unsupported, *doubts),
     )
-    demands = found.demands
-    if found.unknown:
-        problem = f"the gate does not understand the TLS setting {shown(found.unknown[0])}"
-        unsupported = (*connection.unsupported, doubt(problem, Remedy.TLS_MODE))
-        connection = connection._replace(unsupported=unsupported)
-        demands = demands._replace(tls=Tls.VERIFIED)
-    elif not found.names:
-        return connection
-    sources = connection.sources._replace(others=connection.sources.others + found.names)
-    return _demanding(connection._replace(sources=sources), demands)
-
-
-def _demanding(connection: Connection, more: Demands) -> Connection:
-    """Return a connection that has further demands, and the scheme for TLS if there is one."""
-    own, service = connection.demands, _service_of(connection)
-    demands = own._replace(
-        tls=max(own.tls, more.tls),
-        ca=own.ca or more.ca,
-        cert=own.cert or more.cert,
-        key=own.key if own.cert else more.key,
-    )
-    scheme = service.tls.name if service and service.tls else connection.scheme
-    return connection._replace(scheme=scheme, demands=demands)
-
-
-def _service_of(connection: Connection) -> KnownService | None:
-    return service_named(connection.scheme)

@@ -16,8 +16,8 @@ from service_precheck.core.errors import UsageError
 
 from .keys import Key, key_named
 from .logins import Server, server_in, with_tls
-from .partners import SERVICES
-from .servers import servers_in
+from .partners import LOGIN_RULES
+from .servers import ServerIndex
 from .settings import Settings
 from .values import Address, Skip
 from .words import names_scheme
@@ -34,12 +34,13 @@ def server_named(
     key = key_named(name)
     if _is_further_database(settings, key):
         key = key._replace(is_database=True)
+    index = ServerIndex(settings)
     with suppress(Skip, UsageError):
-        addresses = servers_in(settings, key)
+        addresses = index.addresses(key)
         if not addresses:
             return _vault(settings, name)
         if not any(map(_is_endpoint, addresses)):
-            return server_in(settings, key, addresses, environment)
+            return server_in(index, key, environment)
     return None
 
 
@@ -55,7 +56,7 @@ def _is_further_database(settings: Settings, key: Key) -> bool:
 def _is_endpoint(address: Address) -> bool:
     """Return True for an HTTP URL that a plain request checks better than we could."""
     service = address.service
-    if not address.is_http or service is None or service.name in SERVICES:
+    if not address.is_http or service is None or service.name in LOGIN_RULES:
         return False
     return address.has_path or not service.probe
 

@@ -1,41 +1,48 @@
-"""Add the user, the password and the database from separate settings to a connection.
+"""Find the user, the password and the database of a connection in its separate settings.
 
-A password must reach only its own server. These are all the rules:
+`prefixes.py` says with which words these partners start. A password must reach only its own server,
+so these are all the rules:
 
-- Settings pair if their names are equal apart from the ending. A host that only adds a role, such
-  as `DB_READ_HOST`, uses the login of the shorter prefix unless it has its own.
-- A URL's own credentials outrank separate ones.
-- If a password could belong to another server or another user, the connection gets a doubt in
-  `unsupported`. The gate then sends no password.
+- A login comes from one prefix: the longest one that has a user or a password. So `DB_READ_HOST`
+  uses `DB_PASSWORD`, unless there is a `DB_READ_USER` or a `DB_READ_PASSWORD`.
+- A URL's own credentials outrank separate ones. The password of another user never completes it.
+- Sentinels and their primary have separate logins. Only the sentinels' has `SENTINEL` in its names.
+- As in libpq, a PostgreSQL URL that still has no password gets PGPASSWORD.
+- If a password could belong to another server or another user, the login gets a doubt. The gate
+  then sends no password.
+
+The methods of `_Partners` only read, so their order does not matter.
 """
 
 import re
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
-from urllib.parse import urlencode
 
-from service_precheck.connections.connection import Connection, Remedy, Unsupported
-from service_precheck.core.errors import ErrorKind, InvalidInput
+from service_precheck.catalogue.lookup import service_named
+from service_precheck.connections.connection import Connection, Remedy, Sources, Unsupported, doubt
 from service_precheck.core.secrets import NO_PASSWORD, Password
+from service_precheck.net.addresses import one_spelling
 
 from .keys import Key, key_named
-from .prefixes import partner_names, prefixes_of
-from .servers import servers_in
+from .prefixes import Prefix, partner_names, prefixes_of
+from .servers import ServerIndex
 from .settings import Settings, shown
-from .values import Skip
+from .values import Place
 
+# The endings of the partners' names
 _USERS = ("user", "username")
 _PASSWORDS = ("password", "pass", "passwd", "pwd", "pw", "userpassword")
 _PASSWORD_FILES = tuple(f"{ending}file" for ending in _PASSWORDS)
 _DATABASES = ("database", "databasename", "dbname", "db", "name")
 _AUTH_SOURCES = ("authsource", "authdb", "authenticationdatabase")
+_PRIMARIES = ("master", "mastername", "masterset")
 # Some applications insert the value into a URL.
 _DEFAULT_VHOSTS = ("/", "%2F", "%2f")
-_MASTERS = ("master", "mastername", "masterset")
 # This file of libpq lists the passwords of several servers.
 _PGPASSFILE = "PGPASSFILE"
 
 
-class Service(NamedTuple):
+class LoginRules(NamedTuple):
     """How the clients of a service log in. `databases` has the endings for its database."""
 
     databases: tuple[str, ...]
@@ -43,176 +50,240 @@ class Service(NamedTuple):
     allows_empty_password: bool = False
 
 
-SERVICES = {
-    "postgresql": Service(_DATABASES, allows_empty_password=True),
-    "mysql": Service(_DATABASES, allows_empty_password=True),
-    "clickhouse": Service(_DATABASES, needs_user=False, allows_empty_password=True),
-    "mongodb": Service(_DATABASES),
-    "redis": Service(("database", "db"), needs_user=False),
-    "amqp": Service(("vhost", "virtualhost")),
-    "elasticsearch": Service(()),
+# Other services get a login only from their URL.
+LOGIN_RULES = {
+    "postgresql": LoginRules(_DATABASES, allows_empty_password=True),
+    "mysql": LoginRules(_DATABASES, allows_empty_password=True),
+    "clickhouse": LoginRules(_DATABASES, needs_user=False, allows_empty_password=True),
+    "mongodb": LoginRules(_DATABASES),
+    "redis": LoginRules(("database", "db"), needs_user=False),
+    "amqp": LoginRules(("vhost", "virtualhost")),
+    "elasticsearch": LoginRules(()),
 }
 
 
-class Partners:
-    """The settings that belong to the same connection as an address."""
+class Field(NamedTuple):
+    """A value and the name of the partner that has it. Both are "" if there is no such partner."""
 
-    def __init__(self, settings: Settings, address: Key) -> None:
-        self._settings = settings
+    value: str = ""
+    source: str = ""
+
+    def __repr__(self) -> str:
+        return f"Field(***, {self.source!r})"
+
+
+class Login(NamedTuple):
+    """The credentials that partners add to a connection.
+
+    password_source: the setting with the password or its file. The password may still be empty.
+    doubts: the reasons why the password may be for another server or another user.
+    """
+
+    user: Field = Field()
+    password: Password = NO_PASSWORD
+    password_file: str = ""
+    password_source: str = ""
+    doubts: tuple[Unsupported, ...] = ()
+
+
+class Sentinels(NamedTuple):
+    """The name of the primary that Redis' sentinels watch, and the sentinels' own login."""
+
+    primary: Field = Field()
+    user: Field = Field()
+    password: Field = Field()
+    doubts: tuple[Unsupported, ...] = ()
+
+
+class Supplement(NamedTuple):
+    """All that partners add to a connection. `sources` also names the address's own setting."""
+
+    login: Login = Login()
+    database: Field = Field()
+    auth_source: Field = Field()
+    sentinels: Sentinels = Sentinels()
+    sources: Sources = Sources()
+
+
+def supplement(index: ServerIndex, address: Key, own: Connection) -> Supplement:
+    """Return the fields for the connection `own`, which the setting `address` contains."""
+    of_address = (address.name, *index.addresses(address)[0].partners)
+    has_password = bool(own.password or own.default_password)
+    service = service_named(own.scheme)
+    if service is None or service.name not in LOGIN_RULES:
+        # A user alone may be a token.
+        password_source = address.name if has_password or own.user else ""
+        return Supplement(sources=Sources(of_address, password=password_source))
+    partners = _Partners(index, address, own, LOGIN_RULES[service.name])
+    login = _or_libpq_password(partners.login(), own, index.settings)
+    password_source = login.password_source or (address.name if has_password else "")
+    database = partners.database(has_own_password=password_source == address.name)
+    auth_source, sentinels = partners.auth_source(), partners.sentinels()
+    others = (sentinels.primary, sentinels.user, sentinels.password, auth_source)
+    sources = Sources(
+        of_address,
+        user=login.user.source,
+        password=password_source,
+        database=database.source,
+        others=tuple(field.source for field in others if field.source),
+    )
+    return Supplement(login, database, auth_source, sentinels, sources)
+
+
+def _or_libpq_password(login: Login, own: Connection, settings: Settings) -> Login:
+    """Return a login with PGPASSWORD as its source, if a URL has a user but no other password."""
+    user = own.user or login.user.value
+    if (
+        not (own.password_variable and user)
+        or own.password
+        or login.password
+        or login.password_file
+    ):
+        return login
+    host = settings.values.get("PGHOST")
+    is_for_host = not host or one_spelling(host) in {one_spelling(name) for name, _ in own.hosts}
+    is_for_user = settings.values.get("PGUSER") in (None, "", user)
+    doubts = []
+    if not (is_for_host and is_for_user):
+        doubts.append(doubt("PGPASSWORD belongs to another server or user", Remedy.PASSWORD))
+    return Login(login.user, password_source=own.password_variable, doubts=tuple(doubts))
+
+
+class _Partners:
+    """The settings that belong to a connection, whose own string is in the setting `address`."""
+
+    def __init__(
+        self, index: ServerIndex, address: Key, connection: Connection, rules: LoginRules
+    ) -> None:
+        self._index = index
+        self._settings = index.settings
         self._address = address
-        self._prefixes = [prefix for prefix in dict.fromkeys(prefixes_of(address)) if prefix]
+        self._connection = connection
+        self._rules = rules
+        self._prefixes = prefixes_of(address)
+        # The prefixes for the server that has the data, from the longest to the shortest
+        self._of_server = [
+            prefix
+            for prefix in self._prefixes.distinct
+            if not (connection.is_sentinel and "sentinel" in prefix)
+        ]
 
-    def complete(self, connection: Connection, service: Service) -> Connection:
-        """Return a connection with the fields that its own string lacks."""
-        if connection.is_sentinel:
-            connection = self._with_sentinel(connection)
-        if not connection.password:
-            connection = self._with_login(connection, service)
-        if connection.scheme == "mongodb" and "authSource=" not in connection.query:
-            connection = self._with_auth_source(connection)
+    def login(self) -> Login:
+        """Return the credentials that the connection's own string lacks."""
+        own, prefix = self._connection, self._prefix_of_login()
+        if own.password or prefix is None:
+            return Login()
+        user = self._first([prefix], _USERS)
+        if own.user and user.source and user.value != own.user:
+            return Login()
+        if own.user:
+            user = Field()
+        value, source = self._first([prefix], _PASSWORDS + _PASSWORD_FILES)
+        if not source:
+            empty = self._names(prefix, _PASSWORDS) if self._rules.allows_empty_password else []
+            return Login(user, password_source=empty[0] if empty else "")
+        doubts = tuple(self._doubts(prefix, source))
+        if source in self._names(prefix, _PASSWORD_FILES):
+            return Login(user, NO_PASSWORD, value, source, doubts)
+        return Login(user, Password(value), "", source, doubts)
+
+    def database(self, *, has_own_password: bool) -> Field:
+        """Return the database that the connection's own string lacks."""
+        own = self._connection
         # In MongoDB's URL, a database would also change where the server looks for the user.
-        is_whole = connection.scheme == "mongodb" and not connection.is_inferred
-        is_unclear = connection.sources.password == self._address.name and self._rivals()
-        if connection.database or is_whole or is_unclear:
-            return connection
-        return self._with_database(connection, service)
-
-    def _with_sentinel(self, connection: Connection) -> Connection:
-        """Add the primary's name, and the sentinels' own login, as in `REDIS_SENTINEL_PASSWORD`."""
-        shorter = prefixes_of(self._address).without_role
-        own = [(*shorter, "sentinel")]
-        masters = self._find([*own, shorter], _MASTERS) + self._find(own, ("name", "service"))
-        users, passwords = self._find(own, _USERS), self._find(own, _PASSWORDS)
-        self._prefixes = [prefix for prefix in self._prefixes if "sentinel" not in prefix]
-        if connection.is_inferred and not masters:
-            unnamed = doubt("no setting names the sentinels' primary", Remedy.PRIMARY)
-            connection = connection._replace(unsupported=(*connection.unsupported, unnamed))
-        return connection._replace(
-            primary_name=connection.primary_name or self._first(masters),
-            sentinel_user=connection.sentinel_user or self._first(users),
-            sentinel_password=connection.sentinel_password or Password(self._first(passwords)),
-            sources=connection.sources._replace(others=(*masters[:1], *users[:1], *passwords[:1])),
-        )
-
-    def _with_auth_source(self, connection: Connection) -> Connection:
-        """Add the database in which MongoDB looks for the user."""
-        names = self._find(self._prefixes, _AUTH_SOURCES)[:1]
-        if not names:
-            return connection
-        parameters = (
-            connection.query,
-            urlencode({"authSource": self._first(names)}, errors="replace"),
-        )
-        sources = connection.sources._replace(others=tuple(names))
-        return connection._replace(query="&".join(filter(None, parameters)), sources=sources)
-
-    def _with_login(self, connection: Connection, service: Service) -> Connection:
-        """Add the login of the first prefix that has any part of one."""
-        for prefix in self._prefixes:
-            users = self._find([prefix], _USERS)
-            passwords = self._find([prefix], _PASSWORDS + _PASSWORD_FILES)
-            if users or passwords:
-                break
-        else:
-            return connection
-        if connection.user and users and connection.user != self._first(users):
-            # The password is that of another user.
-            return connection
-        if users and not connection.user:
-            sources = connection.sources._replace(user=users[0])
-            connection = connection._replace(user=self._first(users), sources=sources)
-        if passwords:
-            connection = self._with_password(connection, passwords[0], prefix)
-        elif service.allows_empty_password and (empty := self._names(prefix, _PASSWORDS)):
-            connection = connection._replace(sources=connection.sources._replace(password=empty[0]))
-        else:
-            return connection
-        # A demand such as `?targetServerType=` needed only a user.
-        kept = (one for one in connection.unsupported if one.unless is not Remedy.USER or not users)
-        doubts = self._doubts(connection, service, users, passwords, prefix) if passwords else []
-        return connection._replace(unsupported=(*kept, *doubts))
-
-    def _with_password(
-        self, connection: Connection, name: str, prefix: tuple[str, ...]
-    ) -> Connection:
-        value, is_file = self._settings.exact[name], name in self._names(prefix, _PASSWORD_FILES)
-        return connection._replace(
-            password=NO_PASSWORD if is_file else Password(value),
-            password_file=value if is_file else "",
-            sources=connection.sources._replace(password=name),
-        )
-
-    def _doubts(
-        self,
-        connection: Connection,
-        service: Service,
-        users: list[str],
-        passwords: list[str],
-        prefix: tuple[str, ...],
-    ) -> list[Unsupported]:
-        """Return the reasons why the password may be for another server or another user."""
-        doubts, password = [], shown(passwords[0])
-        if rivals := self._rivals(prefix):
-            problem = f"{rivals} name different servers, so {password} could belong to either"
-            doubts.append(doubt(problem, Remedy.PASSWORD))
-        for names, remedy in ((users, Remedy.USER), (passwords, Remedy.PASSWORD)):
-            if len({self._settings.exact[name] for name in names}) > 1:
-                doubts.append(doubt(f"{' and '.join(map(shown, names))} differ", remedy))
-        if service.needs_user and not (connection.user or connection.default_user):
-            doubts.append(doubt(f"no setting names the user for {password}", Remedy.USER))
-        return doubts
-
-    def _with_database(self, connection: Connection, service: Service) -> Connection:
-        for name in self._find(self._prefixes, service.databases):
+        if own.database or (own.scheme == "mongodb" and not own.is_inferred):
+            return Field()
+        # The database may be that of the other server. With a separate password, that is a doubt.
+        if has_own_password and self._two_servers(self._prefixes.shared):
+            return Field()
+        for name in self._with_values(self._of_server, self._rules.databases):
             value = self._settings.exact[name]
             # The output shows the database, but `MONGO_DB` may contain a URL.
-            is_name = "://" not in value and "@" not in value and "=" not in value
-            if is_name and (value.isdecimal() or not connection.scheme.startswith("redis")):
-                sources = connection.sources._replace(database=name)
-                database = "" if value in _DEFAULT_VHOSTS else value
-                return connection._replace(database=database, sources=sources)
-        return connection
+            is_name = not re.search("://|[@=]", value)
+            if is_name and (value.isdecimal() or not own.scheme.startswith("redis")):
+                return Field("" if value in _DEFAULT_VHOSTS else value, name)
+        return Field()
 
-    def _rivals(self, prefix: tuple[str, ...] = ()) -> str:
-        """Return "A and B" if two servers have the address's prefix or this one, or else ""."""
-        for letters in filter(None, map("".join, (prefixes_of(self._address).shared, prefix))):
-            keys = map(key_named, self._settings.starting_with(letters))
-            names = [key.name for key in keys if "".join(prefixes_of(key).shared) == letters]
-            first = next(filter(self._places, names), "")
-            places = self._places(first) if first else set()
-            if other := next((name for name in names if self._is_elsewhere(name, places)), ""):
-                return f"{shown(first)} and {shown(other)}"
-        return ""
+    def auth_source(self) -> Field:
+        """Return the database in which MongoDB looks for the user, unless the URL names it."""
+        own = self._connection
+        if own.scheme != "mongodb" or "authSource=" in own.query:
+            return Field()
+        return self._first(self._of_server, _AUTH_SOURCES)
 
-    def _is_elsewhere(self, name: str, places: set[tuple[str, int | None]]) -> bool:
+    def sentinels(self) -> Sentinels:
+        """Return settings such as `REDIS_SENTINEL_MASTER`, if the hosts are sentinels."""
+        if not self._connection.is_sentinel:
+            return Sentinels()
+        of_primary = self._prefixes.without_role
+        of_sentinels = (*of_primary, "sentinel")
+        primary = self._first([of_sentinels, of_primary], _PRIMARIES)
+        if not primary.source:
+            primary = self._first([of_sentinels], ("name", "service"))
+        user = self._first([of_sentinels], _USERS)
+        password = self._first([of_sentinels], _PASSWORDS)
+        doubts = []
+        if self._connection.is_inferred and not primary.source:
+            doubts.append(doubt("no setting names the sentinels' primary", Remedy.PRIMARY))
+        return Sentinels(primary, user, password, tuple(doubts))
+
+    def _prefix_of_login(self) -> Prefix | None:
+        """Return the longest prefix that has any part of a login."""
+        for prefix in self._of_server:
+            if self._with_values([prefix], _USERS + _PASSWORDS + _PASSWORD_FILES):
+                return prefix
+        return None
+
+    def _doubts(self, prefix: Prefix, source: str) -> Iterator[Unsupported]:
+        """Yield the reasons why the password in `source` may be for another server or user."""
+        if names := self._two_servers(self._prefixes.shared) or self._two_servers(prefix):
+            problem = f"{_and(names)} name different servers"
+            yield doubt(f"{problem}, so {shown(source)} could belong to either", Remedy.PASSWORD)
+        users = self._with_values([prefix], _USERS)
+        passwords = self._with_values([prefix], _PASSWORDS + _PASSWORD_FILES)
+        for names, remedy in ((users, Remedy.USER), (passwords, Remedy.PASSWORD)):
+            if len({self._settings.exact[name] for name in names}) > 1:
+                yield doubt(f"{_and(names)} differ", remedy)
+        has_user = users or self._connection.user or self._connection.default_user
+        if self._rules.needs_user and not has_user:
+            yield doubt(f"no setting names the user for {shown(source)}", Remedy.USER)
+
+    def _two_servers(self, prefix: Prefix) -> list[str]:
+        """Return two settings with this prefix that name different servers, or else none."""
+        letters = "".join(prefix)
+        keys = map(key_named, self._settings.starting_with(letters) if letters else ())
+        names = [key.name for key in keys if "".join(prefixes_of(key).shared) == letters]
+        first = next(filter(self._index.places, names), None)
+        if first is None:
+            return []
+        places = self._index.places(first)
+        other = next((name for name in names if self._is_elsewhere(name, places)), None)
+        return [] if other is None else [first, other]
+
+    def _is_elsewhere(self, name: str, places: set[Place]) -> bool:
         """Return True if a setting may name a server that is at none of these places."""
-        if own := self._places(name):
+        if own := self._index.places(name):
             return own.isdisjoint(places)
         # This may be a URL that the gate cannot read.
         words = re.split(r"[^\w.-]+", self._settings.values[name].lower())
         is_address = key_named(name).is_address and len(words) > 1
-        return is_address and bool(places) and not any(host in words for host, _ in places)
+        return is_address and not any(host in words for host, _ in places)
 
-    def _places(self, name: str) -> set[tuple[str, int | None]]:
-        try:
-            return {(one.host, one.port) for one in servers_in(self._settings, key_named(name))}
-        except Skip:
-            return set()
+    def _first(self, prefixes: Sequence[Prefix], endings: Sequence[str]) -> Field:
+        names = self._with_values(prefixes, endings)
+        return Field(self._settings.exact[names[0]], names[0]) if names else Field()
 
-    def _find(self, prefixes: list[tuple[str, ...]], endings: tuple[str, ...]) -> list[str]:
+    def _with_values(self, prefixes: Sequence[Prefix], endings: Sequence[str]) -> list[str]:
         """Return the partners that have a value. Laravel writes `null` for none."""
         names = (name for prefix in prefixes for name in self._names(prefix, endings))
         return [name for name in names if self._settings.values[name] not in ("", "null")]
 
-    def _names(self, prefix: tuple[str, ...], endings: tuple[str, ...]) -> list[str]:
+    def _names(self, prefix: Prefix, endings: Sequence[str]) -> list[str]:
+        """Return the partners that exist, even if they are empty."""
         letters = (name for ending in endings for name in partner_names(prefix, ending))
         others = (self._address.name, _PGPASSFILE)
         return [name for name in self._settings.named(letters) if name not in others]
 
-    def _first(self, names: list[str]) -> str:
-        return self._settings.exact[names[0]] if names else ""
 
-
-def doubt(problem: str, unless: Remedy | None = None) -> Unsupported:
-    """Return a reason to send no password. The problem names settings, but quotes no value."""
-    return Unsupported(InvalidInput(problem, kind=ErrorKind.CREDENTIALS), unless, is_doubt=True)
+def _and(names: Sequence[str]) -> str:
+    return " and ".join(map(shown, names))

@@ -11,7 +11,7 @@ from service_precheck.net.addresses import read_port
 from . import tls
 from .keys import DRIVER_ENDINGS, Key, Meaning, key_named
 from .settings import Settings
-from .values import DATABASE_FILES, Address, Skip, addresses_in
+from .values import DATABASE_FILES, Address, Place, Skip, addresses_in
 from .words import CATEGORIES, backing_service_in, products_in
 
 MAX_VALUE_LENGTH = 16_384
@@ -24,16 +24,48 @@ S3 = service_named("s3")
 _URL_WITHOUT_PORT = re.compile(r"\w+://[\w.-]+/?")
 
 
-def servers_for_auto(settings: Settings, name: str) -> list[Address]:
+class ServerIndex:
+    """The backing services in an application's settings. It parses each value only once."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.settings = settings
+        # The addresses, or the reason to skip the setting
+        self._parsed: dict[Key, list[Address] | str] = {}
+
+    def addresses(self, key: Key) -> list[Address]:
+        """Return the backing services in a setting, each with a port. Raises Skip."""
+        if key not in self._parsed:
+            try:
+                self._parsed[key] = _servers_in(self.settings, key)
+            except Skip as reason:
+                self._parsed[key] = str(reason)
+        parsed = self._parsed[key]
+        if isinstance(parsed, str):
+            raise Skip(parsed)
+        return parsed
+
+    def readable(self, name: str) -> list[Address]:
+        """Return the same for a setting's name, or none if the gate cannot read its value."""
+        try:
+            return self.addresses(key_named(name))
+        except Skip:
+            return []
+
+    def places(self, name: str) -> set[Place]:
+        """Return each host with its port in a setting."""
+        return {address.place for address in self.readable(name)}
+
+
+def servers_for_auto(index: ServerIndex, name: str) -> list[Address]:
     """Return the backing services that the application seems to use, according to one setting.
 
     Raises Skip if the setting seems to be about one, but yields none.
     """
-    key = key_named(name)
+    key, settings = key_named(name), index.settings
     is_expected = key.is_address and bool(key.backing_service or key.category)
     try:
         # Object stores are often far away, and few applications need them to start.
-        found = [one for one in servers_in(settings, key) if one.service is not S3]
+        found = [address for address in index.addresses(key) if address.service is not S3]
     except Skip:
         if is_expected:
             raise
@@ -47,8 +79,7 @@ def servers_for_auto(settings: Settings, name: str) -> list[Address]:
     return found
 
 
-def servers_in(settings: Settings, key: Key) -> list[Address]:
-    """Return the backing services in a setting, each with a port. Raises Skip."""
+def _servers_in(settings: Settings, key: Key) -> list[Address]:
     value = settings.values[key.name]
     if not value or key.meaning in (Meaning.CREDENTIAL, Meaning.PORT):
         return []
@@ -59,7 +90,7 @@ def servers_in(settings: Settings, key: Key) -> list[Address]:
         return []
     if key.says_host and _URL_WITHOUT_PORT.fullmatch(value):
         addresses = [_with_port(settings, key, address) for address in addresses]
-    found = [server for one in addresses for server in _complete(settings, key, one)]
+    found = [server for address in addresses for server in _complete(settings, key, address)]
     if found and key.suggests_secret and not all(map(_shows_its_kind, addresses)):
         raise Skip("its name shows that it may contain a secret")
     return found

@@ -42,6 +42,10 @@ _NO_HOSTS = ("true", "false", "yes", "no", "on", "off", "none", "null", "nil", "
 DATABASE_FILES = (".conf", ".db", ".db3", ".duckdb", ".json", ".sock", ".sqlite", ".sqlite3")
 
 
+# A host with its port
+Place = tuple[str, int | None]
+
+
 class Skip(Exception):
     """Raised if a setting yields no target. The message is the reason, and quotes no value."""
 
@@ -68,6 +72,11 @@ class Address(NamedTuple):
     is_assumed: bool = False
     partners: tuple[str, ...] = ()
     option: int = 0
+
+    @property
+    def place(self) -> Place:
+        """The host with its port."""
+        return self.host, self.port
 
     @property
     def is_native_port(self) -> bool:

@@ -7,9 +7,10 @@ from typing import NamedTuple
 from service_precheck.catalogue.lookup import service_named
 from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
-from service_precheck.discovery import guesses
 from service_precheck.discovery.choices import logins_for
 from service_precheck.discovery.logins import Server
+from service_precheck.discovery.search import Guess, search
+from service_precheck.discovery.servers import ServerIndex
 from service_precheck.discovery.settings import Settings, shown
 from service_precheck.discovery.values import Address
 from service_precheck.net.addresses import one_spelling
@@ -70,10 +71,11 @@ def discover(
     targets = (leaf for node in written if not is_auto(node) for leaf in leaves(node))
     explicit = {part for target in targets for part in _replaced_by(target, auto)}
     settings = Settings({**(files or {}), **environment})
-    found = guesses.search(settings, auto[IGNORE], explicit, pod)
+    index = ServerIndex(settings)
+    found = search(index, auto[IGNORE], explicit, pod)
     nodes = []
     for guess in found.guesses:
-        servers = logins_for(settings, guess) if auto[LOGIN] else []
+        servers = logins_for(index, guess) if auto[LOGIN] else []
         built = [(share, _with_login(server, settings, environment)) for share, server in servers]
         for share, node in built or [(guess, inferred.without_login(guess.addresses))]:
             nodes.append(_finished(node, share, auto, has_timeout))
@@ -118,7 +120,7 @@ def over_tls(target: Target) -> Target:
     return next(leaves(inferred.without_login([address])))
 
 
-def _options(guess: guesses.Guess, auto: Target, has_timeout: bool) -> Given:
+def _options(guess: Guess, auto: Target, has_timeout: bool) -> Given:
     """Return the options that say how long the gate waits for a guess."""
     if auto[OPTIONAL]:
         return ((OPTIONAL.name, True),)
@@ -128,7 +130,7 @@ def _options(guess: guesses.Guess, auto: Target, has_timeout: bool) -> Given:
     return (TIMEOUT.name, timeout), (ON_TIMEOUT.name, "start")
 
 
-def _finished(node: Node, guess: guesses.Guess, auto: Target, has_timeout: bool) -> Node:
+def _finished(node: Node, guess: Guess, auto: Target, has_timeout: bool) -> Node:
     """Return a node with its evidence, and with the options of `auto`."""
 
     def found(target: Target) -> Target:

@@ -16,15 +16,14 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from service_precheck.catalogue.lookup import service_named
-from service_precheck.connections.connection import Connection, Failover, Remedy, Unsupported
+from service_precheck.connections.connection import Connection, Failover, Remedy, Unsupported, doubt
 from service_precheck.connections.demands import Tls
 from service_precheck.core.errors import UsageError
 from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.discovery import logins
-from service_precheck.discovery.guesses import connection_to
 from service_precheck.discovery.logins import Server
 from service_precheck.discovery.named import server_named
-from service_precheck.discovery.partners import doubt
+from service_precheck.discovery.search import connection_to
 from service_precheck.discovery.servers import USUAL_DATABASES
 from service_precheck.discovery.settings import shown
 from service_precheck.discovery.values import Address
@@ -181,9 +180,9 @@ def _outranked(connection: Connection, written: Target, *, is_demanding: bool) -
 
 def _lacks_tls(connection: Connection, written: Target) -> Unsupported | None:
     """Return a doubt if separate settings demand TLS, which the scheme leaves to its driver."""
-    is_demanded = connection.demands.tls >= Tls.ENCRYPTED and connection.sources.others
+    is_demanded = connection.demands.tls >= Tls.ENCRYPTED and connection.sources.tls
     if is_demanded and logins.has_login(connection) and not written.scheme.has(INSECURE):
-        return doubt(f"the gate cannot apply {shown(connection.sources.others[0])} to this server")
+        return doubt(f"the gate cannot apply {shown(connection.sources.tls[0])} to this server")
     return None
 
 

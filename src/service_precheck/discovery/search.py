@@ -1,4 +1,4 @@
-"""Turn settings into connections, and leave out those that the user or the pod rules out."""
+"""Search the settings for servers, except for those that the user or the pod rules out."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable
@@ -11,14 +11,12 @@ from service_precheck.connections.demands import Demands, Tls
 from service_precheck.connections.hosts import Host
 from service_precheck.net.addresses import host_port, is_address
 
-from .servers import servers_for_auto
-from .settings import Settings, shown
-from .values import MAX_ALTERNATIVES, Address, Skip
+from .servers import ServerIndex, servers_for_auto
+from .settings import shown
+from .values import MAX_ALTERNATIVES, Address, Place, Skip
 
 MAX_TARGETS = 50
 _CACHES = ("redis", "sentinel", "memcached")
-
-_Place = tuple[str, int | None]
 
 
 class Guess(NamedTuple):
@@ -28,9 +26,9 @@ class Guess(NamedTuple):
     settings: tuple[str, ...]
 
     @property
-    def places(self) -> set[_Place]:
+    def places(self) -> set[Place]:
         """Each host with its port."""
-        return {(address.host, address.port) for address in self.addresses}
+        return {address.place for address in self.addresses}
 
     @property
     def is_cache(self) -> bool:
@@ -47,9 +45,9 @@ class Findings(NamedTuple):
 
 
 def search(
-    settings: Settings,
+    index: ServerIndex,
     ignored: tuple[str, ...],
-    explicit: Collection[_Place | str],
+    explicit: Collection[Place | str],
     pod: Collection[str] | None,
 ) -> Findings:
     """Return the backing services in some settings. This raises no errors.
@@ -60,9 +58,9 @@ def search(
     """
     guesses: list[Guess] = []
     skipped = {}
-    for name in sorted(settings.values):
+    for name in sorted(index.settings.values):
         try:
-            for addresses in _by_server(servers_for_auto(settings, name)):
+            for addresses in _by_server(servers_for_auto(index, name)):
                 guess = Guess(_wanted(name, addresses, ignored, pod), (name,))
                 if shown(name) in explicit or not guess.places.isdisjoint(explicit):
                     raise Skip("an explicit target replaces it")
@@ -110,10 +108,10 @@ def _is_loopback(host: str) -> bool:
 
 def _add(guess: Guess, guesses: list[Guess]) -> None:
     """Add a guess, or merge it with one for the same server. Raises Skip if there are too many."""
-    for index, other in enumerate(guesses):
+    for position, other in enumerate(guesses):
         if guess.places <= other.places or other.places <= guess.places:
             better = min(other, guess, key=_vagueness)
-            guesses[index] = Guess(better.addresses, other.settings + guess.settings)
+            guesses[position] = Guess(better.addresses, other.settings + guess.settings)
             return
     if sum(len(other.addresses) for other in (*guesses, guess)) > MAX_TARGETS:
         raise Skip(f"auto checks at most {MAX_TARGETS} addresses")

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.discovery.guesses import MAX_TARGETS
+from service_precheck.discovery.search import MAX_TARGETS
 from service_precheck.targets import auto
 from service_precheck.targets.building.guessed import Discovery, discover
 from service_precheck.targets.grammar import parse
