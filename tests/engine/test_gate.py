@@ -409,6 +409,26 @@ def test_refused_login_backs_off(sim: Simulation) -> None:
     assert sim.probed["a"] == pytest.approx([0, 1, 3, 7, 15, 31, 61, 91, 121, 129])
 
 
+HARMLESS_REFUSAL = Verdict(Cause.AUTH_REFUSED, "login refused", locks_no_account=True)
+
+
+def test_a_late_user_at_a_server_that_locks_no_account(sim: Simulation) -> None:
+    """The pauses stay short for three minutes from the first refusal, however late that comes."""
+    sim.script("a", lambda time: DOWN if time < 100 else HARMLESS_REFUSAL)
+    sim.run("x://a", timeout=400.0)
+    refusals = [time for time in sim.probed["a"] if time >= 100]
+    since_first = [time - refusals[0] for time in refusals]
+    assert since_first[:5] == pytest.approx([0, 1, 3, 5.5, 8])
+    assert since_first[72:76] == pytest.approx([178, 180.5, 210.5, 240.5])
+
+
+def test_interval_outranks_the_short_pauses_for_a_late_user(sim: Simulation) -> None:
+    """The user may know of a limit that the gate cannot see."""
+    sim.up("a", 50.0, down=HARMLESS_REFUSAL)
+    sim.run("x://a#interval=20s")
+    assert sim.probed["a"] == pytest.approx([0, 20, 40, 60])
+
+
 def test_retry_in_is_the_pause_after_a_refused_login(sim: Simulation) -> None:
     """The gate looks at the credential files every second, but that is not an attempt."""
     sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * 4, UP)

@@ -260,7 +260,8 @@ ADVICE = {
         "The service runs, but refuses the credentials.",
         "Compare the user and the password with those of the service. The user may not exist yet, "
         "or the password may end with a line break. Repeated failed logins can lock an account, so "
-        "the delay between attempts grows from 1 s to 30 s, unless you set `#interval=`. If the "
+        "the delay between attempts grows from 1 s to 30 s, unless you set `#interval=`. At a "
+        "server that locks no account, it stays below 3 s for the first three minutes. If the "
         "password file changes, the gate retries early. With `#aws-iam`, check the role's trust "
         "policy and its permission `rds-db:connect`, and that the database and its user allow IAM "
         "logins.",

@@ -30,6 +30,8 @@ class Verdict(Immutable):
     read_only: True if the server is ready, but rejects writes. The monitor shows it as degraded.
     login_unchecked: True if a login is needed, but the gate cannot or will not log in. If the
         verdict is ready, the server has passed the check without credentials.
+    locks_no_account: True if the server has refused a login, but never locks an account for that.
+        The gate then retries sooner.
     """
 
     def __init__(
@@ -48,6 +50,7 @@ class Verdict(Immutable):
         summary: str = "",
         read_only: bool = False,
         login_unchecked: bool = False,
+        locks_no_account: bool = False,
     ) -> None:
         # A scheme from another package may pass a plain string, or another kind of number.
         self.cause: Final = None if cause is None else Cause(cause)
@@ -63,6 +66,7 @@ class Verdict(Immutable):
         self.summary: Final = summary
         self.read_only: Final = read_only
         self.login_unchecked: Final = login_unchecked
+        self.locks_no_account: Final = locks_no_account
 
     @property
     def ready(self) -> bool:

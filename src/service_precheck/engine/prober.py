@@ -324,7 +324,10 @@ class Prober:
     ) -> tuple[float, float]:
         """Return the planned and the shortest delay before the next attempt, in seconds."""
         if leaf.pacing.refusals:
-            wait = soonest = schedule.refused_wait(leaf.pacing.refusals, interval)
+            # With a `pause`, the application is running, so its user has existed.
+            expects_user = pause is None and _can_retry_login_soon(leaf, verdict)
+            wait = schedule.refused_wait(leaf.pacing.refusals, interval, expects_user=expects_user)
+            soonest = wait
         elif pause is not None:
             wait = pause * (1 - schedule.JITTER * self._draw)
             soonest = pause * (1 - schedule.JITTER)
@@ -403,6 +406,12 @@ def _has_reached_server(leaf: Leaf, verdict: Verdict) -> bool:
         return True
     # The gate does not see the connections of a program, a driver or another package's scheme.
     return verdict.cause not in (*NOT_REACHED, Cause.NAME_NOT_FOUND)
+
+
+def _can_retry_login_soon(leaf: Leaf, verdict: Verdict) -> bool:
+    """Return True if the refusals of a login are harmless, and have begun only recently."""
+    refused_for = leaf.checked - leaf.pacing.refused_since
+    return verdict.locks_no_account and refused_for < schedule.LATE_USER_SECONDS
 
 
 def _min_interval(leaf: Leaf, verdict: Verdict) -> float:

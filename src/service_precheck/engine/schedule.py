@@ -12,6 +12,11 @@ what the last attempt has cost:
   as the port opens.
 - A name that does not exist costs only a DNS query, so both limits are lower.
 
+After a refused login, the account may not exist yet, or the password may be wrong. Many servers
+lock an account after a few refusals, so the delays double, up to 30 s. If the verdict shows that
+this server does not, they stay short for three minutes, while an operator or a Job may still be
+creating the user.
+
 The user's `--interval` replaces this schedule, but not the delays that keep a server from locking
 an account or blocking an address.
 """
@@ -48,6 +53,10 @@ MAX_POLL_SECONDS = 0.2
 # The delays after refused logins grow, because servers lock accounts.
 MIN_REFUSED_SECONDS = 1.0
 MAX_REFUSED_SECONDS = 30.0
+# At a server that locks no account, the delays have a lower limit for this long after the first
+# refusal. The delay and the next attempt together take less than three seconds.
+LATE_USER_SECONDS = 180.0
+MAX_LATE_USER_DELAY_SECONDS = 2.5
 # Some servers block an address after 100 aborted handshakes. With these delays, that takes over an
 # hour.
 MIN_ABORTED_SECONDS = 1.0
@@ -97,15 +106,19 @@ def poll_interval(waited: float) -> float:
     return min(MAX_POLL_SECONDS, max(MIN_POLL_SECONDS, POLL_RATIO * waited))
 
 
-def refused_wait(refusals: int, interval: float | None = None) -> float:
+def refused_wait(
+    refusals: int, interval: float | None = None, *, expects_user: bool = False
+) -> float:
     """Return the delay after this many refused logins in a row: 1, 2, 4 and so on, up to 30 s.
 
-    `interval` replaces the delay, but not with less than a second.
+    With `expects_user`, it grows only to 2.5 s. `interval` replaces the delay, but not with less
+    than a second.
     """
     if interval:
         return max(MIN_REFUSED_SECONDS, interval)
     doublings = min(refusals - 1, 10)
-    return min(MIN_REFUSED_SECONDS * 2.0**doublings, MAX_REFUSED_SECONDS)
+    longest = MAX_LATE_USER_DELAY_SECONDS if expects_user else MAX_REFUSED_SECONDS
+    return min(MIN_REFUSED_SECONDS * 2.0**doublings, longest)
 
 
 def aborted_wait(handshakes: int) -> float:

@@ -286,6 +286,12 @@ def test_a_refused_login_is_not_repeated(three: Three, ask: Ask) -> None:
     assert sum(node.commands.count("saslStart") for node in three.members) == 1
 
 
+def test_a_refusal_of_scram_locks_no_account(guarded: Member, ask: Ask) -> None:
+    """MongoDB itself checks this password."""
+    guarded.replies["saslStart"] = error(18, "AuthenticationFailed", "Authentication failed.")
+    assert ask(f"mongodb://app:app-secret@{guarded.address}/").locks_no_account
+
+
 @pytest.mark.parametrize("offered", [["MONGODB-X509"], ["GSSAPI", "PLAIN"], []])
 def test_logins_without_scram(guarded: Member, ask: Ask, offered: list[str]) -> None:
     """If the user cannot log in with SCRAM, the probe skips the login."""
@@ -322,6 +328,19 @@ def test_login_with_plain(authority: Authority, ask: Ask, enter: Enter) -> None:
     assert [(sent["$db"], sent["mechanism"], sent["payload"]) for sent in logins] == [
         ("$external", "PLAIN", b"\0me\0some-secret")
     ] * 2
+
+
+@pytest.mark.slow
+def test_a_refusal_of_plain_may_lock_the_account(
+    authority: Authority, ask: Ask, enter: Enter
+) -> None:
+    """The server passes this password to LDAP."""
+    server = enter(Member(tls=TLS(authority.issue())))
+    server.replies["saslStart"] = error(18, "AuthenticationFailed", "Authentication failed.")
+    url = f"mongodb://me:some-secret@{server.address}/?authMechanism=PLAIN#ca={authority.file}"
+    verdict = ask(url)
+    assert verdict.cause == "auth-refused"
+    assert not verdict.locks_no_account
 
 
 def test_a_python_without_md5(guarded: Member, ask: Ask) -> None:

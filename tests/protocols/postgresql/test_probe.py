@@ -428,6 +428,23 @@ def test_errors_of_pgpool(
         assert ask(f"postgresql://{server.address}#tls=off").cause == without_user
 
 
+@pytest.mark.parametrize(
+    ("request_", "locks_no_account"),
+    [
+        pytest.param(message(b"R", b"\0\0\0\x0aSCRAM-SHA-256\0\0"), True, id="scram"),
+        pytest.param(message(b"R", b"\0\0\0\5salt"), True, id="md5"),
+        pytest.param(message(b"R", b"\0\0\0\3"), False, id="clear text"),
+        pytest.param(b"", False, id="unknown"),
+    ],
+)
+def test_refusals_that_lock_no_account(ask: Ask, request_: bytes, locks_no_account: bool) -> None:
+    """The login method decides, because LDAP and PAM need the password in clear text."""
+    with Server(say(request_ + error("28P01", "no"))) as server:
+        verdict = ask(f"postgresql://app:app-secret@{server.address}#tls=off")
+    assert verdict.cause == "auth-refused"
+    assert verdict.locks_no_account == locks_no_account
+
+
 def test_a_python_without_md5(ask: Ask) -> None:
     """In FIPS mode, the probe skips a login with `md5`."""
     request = message(b"R", b"\0\0\0\5salt")

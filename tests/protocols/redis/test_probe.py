@@ -213,6 +213,7 @@ def test_other_login_errors(ask: Ask, login: str, message: str, expected: str) -
     with Server(scripted(AUTH=f"-{message}\r\n".encode(), PING=b"+PONG\r\n")) as server:
         verdict = ask(f"redis://{login}{server.address}")
     assert (verdict.cause or "") == expected
+    assert verdict.locks_no_account == (expected == "auth-refused")
     assert not expected or message in verdict.seen
 
 

@@ -40,8 +40,12 @@ _LOOKING_UP = {Cause.RESOLVER_FAILURE, Cause.RESOLVER_TIMEOUT}
 _CONNECTING = {*_LOOKING_UP, *NOBODY, *NOT_REACHED, Cause.CLOSED_EARLY, Cause.NO_REPLY}
 
 
-def explain(error: ServerError, peer: str, source: str) -> NotReady:
-    """Return the exception for a failed command. `source` is the database of the user, if any."""
+def explain(error: ServerError, peer: str, source: str, *, uses_scram: bool = False) -> NotReady:
+    """Return the exception for a failed command. `source` is the database of the user, if any.
+
+    With `uses_scram`, MongoDB itself checks the password, and locks no account. Otherwise, it may
+    pass the password to LDAP, which does.
+    """
     # The probe sends `hello` before it logs in, so the login did not cause this error.
     if error.command in ("hello", "isMaster"):
         source = ""
@@ -60,7 +64,8 @@ def explain(error: ServerError, peer: str, source: str) -> NotReady:
         hint = (
             f"if the user is not in the database {printable(source, 60)}, add ?authSource={other}"
         )
-    return blocked(cause, f"{peer} refused the login: {error}", hint)
+    seen = f"{peer} refused the login: {error}"
+    return NotReady(Verdict(cause, seen, hint, locks_no_account=uses_scram))
 
 
 def none_suitable(spec: Spec, members: list[Member], failures: dict[HostPort, Verdict]) -> NotReady:

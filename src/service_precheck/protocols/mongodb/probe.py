@@ -77,7 +77,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
                         proof = _prove(target, spec, client, member)
                 except ServerError as error:
                     database = spec.source if spec.user else ""
-                    raise errors.explain(error, client.peer, database) from error
+                    scram = spec.mechanism != "PLAIN"
+                    raise errors.explain(error, client.peer, database, uses_scram=scram) from error
         except NotReady as error:
             if error.verdict.cause in _FINAL:
                 raise

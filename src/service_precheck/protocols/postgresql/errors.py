@@ -102,7 +102,15 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
         description = "an object does not exist" if is_missing else "the query failed"
         seen = f"{error.peer} returned ERROR {printable(error.code)}: {description}"
         hint = "run the query yourself to see the server's message, which may contain data"
-    verdict = Verdict(cause, seen, hint, final=cause == Cause.FAILED, inconclusive=is_missing)
+    verdict = Verdict(
+        cause,
+        seen,
+        hint,
+        final=cause == Cause.FAILED,
+        inconclusive=is_missing,
+        # PostgreSQL locks no account. But it may pass a password in clear text to LDAP, which does.
+        locks_no_account=cause == Cause.AUTH_REFUSED and error.after_challenge,
+    )
     return NotReady(verdict)
 
 

@@ -18,7 +18,7 @@ from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import USER_ALONE
 from service_precheck.targets.target import Target
 
-from .client import Client
+from .client import Client, ServerError
 from .options import CHANNEL_BINDING, REQUIRE_AUTH
 
 
@@ -73,10 +73,14 @@ def log_in(server: Client, target: Target, *, private: bool) -> None:
     """
     method, data = receive_request(server)
     _check_method(server, target, method, data)
-    if method != Authentication.OK:
-        _send_password(server, target, method, data, private)
-    for _ in server.rows():
-        raise server.invalid("a row before any query")
+    try:
+        if method != Authentication.OK:
+            _send_password(server, target, method, data, private)
+        for _ in server.rows():
+            raise server.invalid("a row before any query")
+    except ServerError as error:
+        error.after_challenge = method in (Authentication.SASL, Authentication.MD5)
+        raise
 
 
 def _check_method(server: Client, target: Target, method: int, data: bytes) -> None:

@@ -8,6 +8,7 @@ import shlex
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked, port_only
 from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict
 from service_precheck.system import clock
 from service_precheck.targets.options.security import USER_ALONE
 
@@ -74,7 +75,8 @@ def explain(error: ServerError, client: Client, user: str) -> NotReady:
         login = f"the login of {printable(user, 60)}" if user else "the password"
         if not command[-1]:
             hint = f"{USER_ALONE.correction}; a password without a user follows a colon: redis://:PASSWORD@HOST"
-        return blocked(Cause.AUTH_REFUSED, f"{client.peer} refused {login}: {message}", hint)
+        seen = f"{client.peer} refused {login}: {message}"
+        return NotReady(Verdict(Cause.AUTH_REFUSED, seen, hint, locks_no_account=True))
     # Name the command and its subcommand, but not its arguments.
     name = " ".join(command[: 2 if command[0] in ("CLUSTER", "CONFIG", "SENTINEL") else 1])
     seen = f"{client.peer} answered {name} with {message}"

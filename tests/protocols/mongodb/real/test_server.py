@@ -126,6 +126,7 @@ def test_login(guarded: MongoDB, ask: Ask, userinfo: str, rest: str, mechanism: 
     else:
         assert verdict.cause == "auth-refused"
         assert "error 18 AuthenticationFailed" in verdict.seen
+        assert verdict.locks_no_account
 
 
 def test_wrong_mechanism(guarded: MongoDB, ask: Ask) -> None:

@@ -120,6 +120,31 @@ def test_wrong_password(server: PostgreSQL, ask: Ask, name: str) -> None:
     assert f'FATAL 28P01: password authentication failed for user "{name}"' in verdict.seen
 
 
+@pytest.mark.parametrize(
+    ("name", "locks_no_account"),
+    [("app", True), ("old", True), ("nobody", True), ("clear", False), ("directory", False)],
+)
+def test_refusals_that_lock_no_account(
+    server: PostgreSQL, ask: Ask, name: str, locks_no_account: bool
+) -> None:
+    """A client cannot tell the method `password` from LDAP, which locks accounts."""
+    verdict = ask(f"postgresql://{name}:wrong-word@{server.address}/postgres")
+    assert verdict.cause == "auth-refused"
+    assert verdict.locks_no_account == locks_no_account
+
+
+def test_a_late_user(plain: PostgreSQL, gate: Callable[..., Gate]) -> None:
+    """The pauses stay short, and the refusals do not keep psycopg out."""
+    url = f"postgresql://late:{WORD}@{plain.address}/postgres"
+    waiting = gate("-v", "--output=json", "auto#login", env={"DATABASE_URL": url})
+    # With the long pauses, the seventh attempt would come after a minute.
+    waiting.wait_output('"attempts":7', timeout=45)
+    assert not works(url)
+    plain.sql(f"CREATE ROLE late LOGIN PASSWORD '{WORD}'")
+    assert waiting.wait().status == 0
+    assert works(url)
+
+
 def test_too_many_rounds(server: PostgreSQL, ask: Ask) -> None:
     """If a login needs too many hash iterations, the gate skips it.
 

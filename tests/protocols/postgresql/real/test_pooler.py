@@ -172,6 +172,12 @@ def test_errors_with_one_code(pooler: PgBouncer, ask: Ask) -> None:
         assert not works(text)
 
 
+@pytest.mark.parametrize("user", ["nobody", "unknown-there"])
+def test_a_late_user_locks_no_account(pooler: PgBouncer, ask: Ask, user: str) -> None:
+    """The user may be missing in the pooler, or only in its server."""
+    assert ask(target(pooler, user=user)).locks_no_account
+
+
 def test_too_many_clients(pooler: PgBouncer, ask: Ask) -> None:
     """If a pooler has as many clients as it allows, the cause is `overloaded`."""
     with contextlib.ExitStack() as connections:

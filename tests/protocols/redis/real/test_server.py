@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.facts import check_version
 from harness.fixtures import Enter
 from harness.netns import NetworkNamespace
@@ -226,6 +226,15 @@ def test_any_password(guarded: Redis, ask: Ask, tmp_path: Path) -> None:
     (tmp_path / "password").write_bytes(f"{password}\n".encode())
     verdict = ask(f"redis://poet@{guarded.place}#password-file={tmp_path}/password")
     assert verdict.seen == f"{guarded.place} accepts the login of poet"
+
+
+def test_refusals_lock_no_account(guarded: Redis, ask: Ask) -> None:
+    """The right password still works after many wrong ones. Discovered targets report this, too."""
+    for _ in range(100):
+        assert ask(f"redis://app:wrong@{guarded.place}").locks_no_account
+    variables = {"REDIS_HOST": guarded.place, "REDIS_PASSWORD": "wrong"}
+    assert ask_with("env(REDIS_HOST)", **variables).locks_no_account
+    assert works(guarded.client("app-secret", "app").ping)
 
 
 def test_disabled_user(guarded: Redis, ask: Ask) -> None:

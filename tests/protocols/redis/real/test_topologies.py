@@ -292,7 +292,9 @@ def test_sentinels_with_logins(enter: Enter, ask: Ask, own: tuple[str, ...]) -> 
         f"{primary.place} accepts the password, has database 2 and takes writes"
     )
     assert ask(f"redis://{place}#sentinel={NAME}").cause == "auth-required"
-    assert ask(f"redis://:wrong@{place}#sentinel={NAME}").cause == "auth-refused"
+    refusal = ask(f"redis://:wrong@{place}#sentinel={NAME}")
+    assert refusal.cause == "auth-refused"
+    assert refusal.locks_no_account
     if not own:
         return
     rule = ("ACL", "SETUSER", "probe", "reset", "on", ">pw")
