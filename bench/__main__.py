@@ -21,6 +21,7 @@ from tools.servers.paths import cache
 from . import (
     cost,
     first_steps,
+    late_user,
     lateness,
     lint,
     many,
@@ -53,6 +54,7 @@ ALONE: dict[str, Measure] = {
     "suspend": signals.suspend,
     "services-late": services.lateness,
     "slow-start": slow_start.measure,
+    "late-user": late_user.measure,
     "server-load": server_load.measure,
     "stack": services.stack,
     "monitor": monitor.monitor,
@@ -78,6 +80,7 @@ TITLES = {
     "queries": "Load on other systems while waiting",
     "services-late": "Services with their own protocols: delay after a service is ready",
     "slow-start": "Delay after a server has started slowly",
+    "late-user": "Delay after a user has been created late",
     "server-load": "Load on PostgreSQL while replicas wait for a migration",
     "stack": "One gate that waits for eight servers",
     "monitor": "The monitor",

@@ -205,6 +205,16 @@ def lateness(samples: Samples) -> str:
     return table(("delay (connections or queries)", *WAITS.values()), lines)
 
 
+def late_user(samples: Samples) -> str:
+    """Return each program's mean delay and logins while it waits for its user."""
+    rows = samples.below("late-user/")
+    lines = (
+        (row.label, *best_in_bold(f"{row.figure(name, 'mean'):.1f}" for name in row.samples))
+        for row in rows
+    )
+    return table(("", *(rows[0].samples if rows else ())), lines)
+
+
 def verdicts(samples: Samples) -> str:
     """Return the totals of wrong verdicts, and each state in which a program is wrong."""
     unusable, usable = samples.below("verdicts/unusable/"), samples.below("verdicts/usable/")
@@ -396,6 +406,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "migrations": migrations,
     "delay": partial(first_steps, "steps-delay", "mean"),
     "lateness": lateness,
+    "late-user": late_user,
     "load": partial(compared, SERVER_LOAD, (WAIT4X, "no gate")),
     "verdicts": verdicts,
     "published": published_port,
