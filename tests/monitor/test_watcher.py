@@ -361,6 +361,13 @@ def test_refused_login(sim: Simulation, tmp_path: Path) -> None:
     assert 500 <= back[0] <= 501
 
 
+def test_a_refused_login_keeps_the_pause_that_its_probe_requires(sim: Simulation) -> None:
+    """MySQL counts a login that needs a forbidden key as failed, even with the right password."""
+    sim.returns("a", Verdict(Cause.AUTH_REFUSED, "needs the key", retry_after=30.0))
+    Watched(sim, "x://a").run(100.0)
+    assert sim.probed["a"] == pytest.approx([0, 30, 60, 90])
+
+
 def test_watch(sim: Simulation) -> None:
     """The API server reports each change itself, and stays silent afterwards.
 

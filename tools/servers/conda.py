@@ -25,6 +25,8 @@ SERVICES = {
     "consul=1.7.3=h375a9b1_0": ("consul",),
     "minio-server=2025.01.20.14.49.07=hbcca054_1": ("minio",),
     "mongodb=8.0.23=h8ca7601_0": ("mongod", "mongos"),
+    # The tests use this one in its own folder, besides MySQL 9.
+    "mysql-server=8.0.33=he45e2b4_6": (),
     "nodejs=22.22.3=h273caaf_0": ("node", "npm"),
     "ollama=0.24.0=cpu_hacd46da_0": ("ollama",),
     "temporalio-cli=1.7.0=h643be8f_0": ("temporal",),
@@ -46,6 +48,7 @@ POLICY = {
     "kubernetes-helm=4.2.0=h519d9b9_0": (),
 }
 HELM_4 = cache() / "kubernetes-helm-4.2.0-h519d9b9_0/bin/helm"
+MYSQL_8 = cache() / "mysql-server-8.0.33-he45e2b4_6/bin/mysqld"
 
 
 def install(packages: Mapping[str, tuple[str, ...]]) -> None:

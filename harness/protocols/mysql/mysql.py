@@ -7,6 +7,7 @@ test process does it only once, and copies the result for each server.
 from __future__ import annotations
 
 import atexit
+import getpass
 import os
 import shlex
 import shutil
@@ -19,7 +20,7 @@ import pytest
 
 from harness.process import need_root
 from harness.protocols.mysql.mariadb import MariaDB
-from tools.servers import chroot
+from tools.servers import chroot, conda
 
 QUICK = (
     "--mysqlx=OFF",
@@ -126,3 +127,27 @@ class MySQL(MariaDB):
     def version(self) -> str:
         """Return the name and version of the product, in the format of `Facts.tested`."""
         return f"MySQL {self.sql('SELECT @@version')[0][0].partition('-')[0]}"
+
+
+class MySQL8(MariaDB):
+    """MySQL 8.0 from conda-forge. Unlike version 9, it has `mysql_native_password`."""
+
+    def _make_folder(self) -> Path:
+        if not conda.MYSQL_8.exists():
+            pytest.skip("needs MySQL 8.0 (python -m tools.servers services)")
+        return super()._make_folder()
+
+    def _install(self) -> None:
+        argv = [*self._argv(), "--initialize-insecure"]
+        done = subprocess.run(argv, capture_output=True, text=True, stdin=subprocess.DEVNULL)
+        assert done.returncode == 0, done.stdout + done.stderr
+
+    def _argv(self) -> list[str]:
+        own = self.folder
+        return [
+            # Other users may not be able to read the cache with the program.
+            *(str(conda.MYSQL_8), "--no-defaults", f"--user={getpass.getuser()}"),
+            *(f"--datadir={own}/data", f"--tmpdir={own}", f"--socket={own}/s"),
+            *(f"--pid-file={own}/pid", f"--port={self.port}", f"--bind-address={self.host}"),
+            *(*QUICK, *self._options),
+        ]

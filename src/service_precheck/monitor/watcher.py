@@ -269,7 +269,10 @@ class Watcher:
             # application.
             return FOREVER
         interval = leaf.plan.interval or self._every
-        return max(interval, MIN_REFUSED_SECONDS if verdict.cause == Cause.AUTH_REFUSED else 0)
+        if verdict.cause == Cause.AUTH_REFUSED:
+            # The account matters more than a fresh result.
+            return max(interval, MIN_REFUSED_SECONDS, verdict.retry_after or 0)
+        return interval
 
     def _update(self, node: Node, took: float) -> None:
         """Find out what a verdict means for the dependency, and report it."""

@@ -25,7 +25,6 @@ from harness.sockets import Connection, Server, close, say
 from service_precheck import check
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
-from service_precheck.protocols.mysql import abandoned
 from service_precheck.protocols.mysql import rsa as mysql_rsa
 from service_precheck.protocols.mysql import state as mysql_state
 from service_precheck.protocols.mysql.client import Fields, Greeting, ServerError
@@ -756,19 +755,17 @@ def test_an_abandoned_login_without_a_refusal() -> None:
 
 
 @pytest.mark.parametrize("options", ["#no-key-retrieval", "?allowPublicKeyRetrieval=false"])
-def test_a_target_that_forbids_the_servers_key(
-    options: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Its application cannot log in either. Later, the server's cache may have changed that."""
+def test_a_target_that_forbids_the_servers_key(options: str) -> None:
+    """Its application cannot log in either. Each attempt tries again, because that may change."""
     with Server(offers_its_key(b"caching_sha2_password")) as server:
-        url = target(server, options=options)
-        assert [check(url).states[0].cause for _ in range(3)] == ["unsupported"] * 3
-        monkeypatch.setattr(abandoned, "EXPIRY_SECONDS", 0.0)
-        server.behaviour = converse(greeting(), error(2, 1045, b"no", b"#28000"))
-        (state,) = check(url).states
-        assert (state.ready, state.login_unchecked) == (True, True)
-    assert logins_of_app(server) == 1
-    assert decrypted(bytes(server.connections[0].received)) == []
+        verdicts = [check(target(server, options=options)).states[0].verdict for _ in range(3)]
+    assert logins_of_app(server) == 3
+    for verdict, connection in zip(verdicts, server.connections, strict=True):
+        assert verdict
+        assert verdict.cause == "auth-refused"
+        assert verdict.retry_after == 30
+        assert not verdict.locks_no_account
+        assert decrypted(bytes(connection.received)) == []
 
 
 @pytest.mark.parametrize("broken", ["db-0", "db-1"])

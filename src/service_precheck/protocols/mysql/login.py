@@ -12,7 +12,13 @@ with any certificate. So the probe uses the key, unless the target forbids that.
 The server may require a reply that the probe cannot or must not send. In this case, the probe
 abandons the login: it sends an empty proof, which the server refuses. If the probe closed the
 connection instead, the server would also count an error for the client's address
-(`max_connect_errors`).
+(`max_connect_errors`). The next step depends on the reason:
+
+- If only a limit of the gate prevents the login, the probe never tries it again. See `abandoned`.
+- If the target forbids the server's key, the application cannot log in either. This counts as a
+  refused login, and the gate tries again after 30 s. The server asks for the key if the password is
+  wrong, if its cache lacks the account, and at random if the user does not exist. Each of these may
+  change.
 """
 
 from hashlib import sha1, sha256
@@ -46,6 +52,9 @@ _EMPTY_PROOFS = {"client_ed25519": bytes(64), CLEAR: b"\0", CACHING: b"\0", SHA2
 _ACCESS_DENIED = (1045, 1698)
 # A login takes at most five messages.
 _MAX_MESSAGES = 8
+# The delay after a login that needs a forbidden key, in seconds. The password may be right, so the
+# first delays must not be as short as those after other refusals.
+FORBIDDEN_KEY_DELAY_SECONDS = 30.0
 
 _HINTS = {
     "client_ed25519": f"let the account log in with {NATIVE} as well: ALTER USER ... IDENTIFIED "
@@ -55,7 +64,7 @@ _HINTS = {
 
 
 class AbandonedLogin(NotReady):
-    """Raised if the probe has sent an empty proof. The server counts this as a failed login."""
+    """Raised if a limit of the gate has made the probe send an empty proof."""
 
 
 def capabilities(offered: int) -> int:
@@ -108,7 +117,7 @@ class Login:
         self._plugin = CACHING if has_plugins and server.greeting.plugin != NATIVE else NATIVE
         # The reason why the client sent an empty proof, if it did. The server may still offer
         # another method.
-        self._obstacle: AbandonedLogin | None = None
+        self._obstacle: NotReady | None = None
 
     def run(self) -> None:
         """Log in. Raises ServerError if the server refuses the login, and NotReady."""
@@ -198,8 +207,10 @@ class Login:
             return self._password + b"\0"
         if self._password and self._forbids_key:
             what = f"requires the password to be encrypted with its key ({self._name})"
-            hint = "use TLS, or allow the retrieval of the server's key"
-            return self._give_up(f"{what}, which the target forbids", hint, is_own_limit=False)
+            seen = f"{self._server.peer} {what}, which the target forbids"
+            hint = "check the user and the password; use TLS, or allow the retrieval of the key"
+            self._obstacle = blocked(Cause.AUTH_REFUSED, seen, hint, FORBIDDEN_KEY_DELAY_SECONDS)
+            return _EMPTY_PROOFS[self._plugin]
         return _KEY_REQUEST[self._plugin]
 
     def _proof(self) -> bytes:
@@ -217,12 +228,9 @@ class Login:
         """The login method, as messages show it."""
         return printable(self._plugin, 80)
 
-    def _give_up(self, what: str, hint: str, *, is_own_limit: bool = True) -> bytes:
-        """Store the reason why this login method is not possible, and return an empty proof."""
-        seen = f"{self._server.peer} {what}"
-        error = (
-            cannot_log_in(seen, hint) if is_own_limit else blocked(Cause.UNSUPPORTED, seen, hint)
-        )
+    def _give_up(self, what: str, hint: str) -> bytes:
+        """Store the limit of the gate that prevents this login, and return an empty proof."""
+        error = cannot_log_in(f"{self._server.peer} {what}", hint)
         self._obstacle = AbandonedLogin(error.verdict)
         return _EMPTY_PROOFS.get(self._plugin, b"")
 

@@ -216,7 +216,7 @@ def test_a_forbidden_key(probe: Probe, elsewhere: tuple[NetworkNamespace, Etc]) 
         server.sql(*ACCOUNTS, "CREATE USER sha@'%' IDENTIFIED WITH sha256_password BY 'geheim-17'")
         for user in ("app", "sha"):
             login = f"mysql://{user}:geheim-17@{server.place}"
-            assert probe(f"{login}?allowPublicKeyRetrieval=false", 15).cause == "unsupported"
+            assert probe(f"{login}?allowPublicKeyRetrieval=false", 15).cause == "auth-refused"
             verdict = probe(login, 1)
             assert (verdict.ready, verdict.login_unchecked) == (True, False)
         assert aborted(server)["Aborted_clients"] == "0"

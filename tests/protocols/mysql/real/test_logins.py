@@ -7,15 +7,16 @@ from __future__ import annotations
 
 import os
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pymysql
 import pytest
 
 from harness.attempts import Ask
+from harness.process import Gate
 from harness.protocols.mysql.mariadb import MariaDB
-from harness.protocols.mysql.mysql import MySQL
+from harness.protocols.mysql.mysql import MySQL, MySQL8
 from harness.tls import Authority, Certificate
 from service_precheck import check, wait
 from service_precheck.protocols.mysql import tls as mysql_tls
@@ -441,16 +442,36 @@ def test_ed25519(maria: MariaDB) -> None:
 
 
 def test_the_first_login_without_tls() -> None:
-    """After a restart, the server's cache is empty. The gate agrees with PyMySQL, and the right
-    password locks no account, even if the target forbids the key."""
+    """After a restart, the server's cache is empty. The gate agrees with PyMySQL.
+
+    A target that forbids the key is ready once another login has filled the cache.
+    """
     with MySQL("--tls-version=") as server:
-        limit = "FAILED_LOGIN_ATTEMPTS 3 PASSWORD_LOCK_TIME 1"
-        server.sql(f"{ACCOUNTS[0]} {limit}")
+        server.sql(ACCOUNTS[0])
         url = f"mysql://app:{IN_URL}@{server.place}"
-        for _ in range(5):
-            assert check(f"{url}#no-key-retrieval").states[0].cause == "unsupported"
+        assert check(f"{url}#no-key-retrieval").states[0].cause == "auth-refused"
         (state,) = check(f"{url}#role=primary").states
         assert (state.ready, state.login_unchecked) == (True, False)
+        assert check(f"{url}#no-key-retrieval#role=primary").ready
         assert works(server)
         assert check(url.replace("lang", "kurz")).states[0].cause == "auth-refused"
         assert not works(server, password="kurz")
+
+
+def test_late_users_with_a_forbidden_key(gate: Callable[..., Gate]) -> None:
+    """For an unknown user, MySQL 8.0 asks for a random login method. Two of three need the key."""
+    users = [f"late{number}" for number in range(12)]
+    with MySQL8() as server:
+        server.sql("CREATE DATABASE shop", "CREATE TABLE shop.orders (id INT)")
+        url = f"jdbc:mysql://{server.place}/shop?useSSL=false&password=tulip7"
+        gates = [gate("env(URL)#table=orders", env={"URL": f"{url}&user={user}"}) for user in users]
+        for waiting in gates:
+            waiting.wait_output("auth-refused")
+        assert any("which the target forbids" in waiting.stderr for waiting in gates)
+        for user in users:
+            server.sql(
+                f"CREATE USER {user} IDENTIFIED WITH mysql_native_password BY 'tulip7'",
+                f"GRANT SELECT ON shop.* TO {user}",
+            )
+        assert [waiting.wait().status for waiting in gates] == [0] * len(users)
+        assert works(server, user=users[0], password="tulip7")
