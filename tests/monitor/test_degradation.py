@@ -325,7 +325,8 @@ def test_at_most_one_probe_a_second(app: Application) -> None:
 @pytest.mark.parametrize(
     ("verdict", "pauses"),
     [
-        (Verdict(Cause.AUTH_REFUSED, "no"), [1, 2, 4, 8, 10]),
+        (Verdict(Cause.AUTH_REFUSED, "no", locks_no_account=True), [1, 2, 4, 8, 10]),
+        (Verdict(Cause.AUTH_REFUSED, "no"), [30]),
         (Verdict(Cause.NO_REPLY, "silent", retry_after=60), [10, 10, 60]),
     ],
 )
@@ -337,6 +338,13 @@ def test_pauses_that_protect_servers(app: Application, verdict: Verdict, pauses:
     app.run(90)
     found = [b - a for a, b in itertools.pairwise(app.sim.probed["a"][1:])]
     assert found[: len(pauses)] == pytest.approx(pauses)
+
+
+def test_open_connections_after_a_rotation(app: Application) -> None:
+    """The pool still works, so the replica never leaves, although the probes are rare."""
+    app.sim.returns("a", UP, Verdict(Cause.AUTH_REFUSED, "no"))
+    app.traffic(1, 90, lambda _: OK)
+    assert app.run(90, "#on-lost=leave") == ["degraded"]
 
 
 @pytest.mark.slow

@@ -94,7 +94,7 @@ def fails_at(*probes: int, of: int = 1 << 30) -> Callable[[float], Verdict]:
     [
         Verdict(Cause.OVERLOADED, "too many requests", retry_after=300.0),
         Verdict(Cause.NAME_NOT_FOUND, "no such name", retry_after=60.0),
-        Verdict(Cause.AUTH_REFUSED, "login refused"),
+        Verdict(Cause.AUTH_REFUSED, "login refused", locks_no_account=True),
     ],
     ids=lambda verdict: verdict.cause,
 )
@@ -342,13 +342,13 @@ def test_interval_and_successes(sim: Simulation) -> None:
 
 
 def test_refused_login(sim: Simulation, tmp_path: Path) -> None:
-    """After refused logins, the pauses grow, because servers lock accounts.
+    """At a server that locks no account, the pauses after refused logins grow to the interval.
 
     A new password is used within a second.
     """
     password = tmp_path / "password"
     password.write_text("old")
-    refused = Verdict(Cause.AUTH_REFUSED, "login refused")
+    refused = Verdict(Cause.AUTH_REFUSED, "login refused", locks_no_account=True)
     sim.script("a", lambda t: refused if t > 1 and password.read_text() == "old" else ACCEPTED)
     sim.at(500.0, lambda: password.write_text("new!"))
     watched = Watched(sim, f"x://a#password-file={password}")
@@ -359,6 +359,68 @@ def test_refused_login(sim: Simulation, tmp_path: Path) -> None:
     lost, back = watched.changes
     assert lost == (13, False)
     assert 500 <= back[0] <= 501
+
+
+MAY_LOCK = Verdict(Cause.AUTH_REFUSED, "login refused")
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ("", [30, 60, 120, 240, 480, 600, 600]),
+        ("#interval=2s", [30, 60, 120, 240, 480, 600, 600]),
+        ("#interval=100s", [100, 100, 120, 240, 480, 600, 600]),
+    ],
+)
+def test_pauses_after_a_rotation(sim: Simulation, options: str, expected: list[int]) -> None:
+    """If a login has worked, the watcher rarely repeats it, so that new pods can still log in."""
+    sim.returns("a", ACCEPTED, MAY_LOCK)
+    Watched(sim, f"x://a{options}").run(2400.0)
+    pauses = [after - at for at, after in itertools.pairwise(sim.probed["a"][1:])]
+    assert pauses == pytest.approx(expected)
+
+
+def test_a_login_that_has_never_worked(sim: Simulation) -> None:
+    """Its user may be about to be created, and the replica is unready until then."""
+    sim.returns("a", MAY_LOCK)
+    Watched(sim, "x://a").run(40.0)
+    assert sim.probed["a"] == pytest.approx([0, 1, 3, 7, 15, 25, 35])
+
+
+def test_status_after_a_rotation(sim: Simulation) -> None:
+    """The refusal shows at once, and does not expire during a pause. The replica stays ready."""
+    sim.returns("a", ACCEPTED, MAY_LOCK)
+    watched = Watched(sim, "x://a")
+    health = watched.run(900.0).at(sim.now)
+    assert watched.conditions == [(0, "up"), (10, "doubtful"), (40, "down")]
+    assert health.status == Status.WARN
+    assert health.dependencies[0].cause == Cause.AUTH_REFUSED
+    assert health.dependencies[0].failures == ((Cause.AUTH_REFUSED, 5),)
+
+
+def test_a_refusal_does_not_expire_while_the_threads_are_busy(sim: Simulation) -> None:
+    """Each look at the credential files needs a thread, but no result is overdue."""
+    sim.returns("a", ACCEPTED, MAY_LOCK)
+    sim.at(300.0, lambda: setattr(sim, "takes", 20.0))
+    assert Watched(sim, "x://a").run(400.0).dependencies[0].condition == Condition.DOWN
+
+
+def test_a_password_file_that_changes_after_a_rotation(sim: Simulation, tmp_path: Path) -> None:
+    """The watcher tries it at once. If the server refuses it, too, the pauses start at 30 s."""
+    password = tmp_path / "password"
+    password.write_text("old")
+    sim.returns("a", ACCEPTED, MAY_LOCK)
+    sim.at(299.5, lambda: password.write_text("another"))
+    Watched(sim, f"x://a#password-file={password}").run(400.0)
+    assert sim.probed["a"] == pytest.approx([0, 10, 40, 100, 220, 300, 330, 390])
+
+
+def test_a_takeover_after_a_rotation(sim: Simulation) -> None:
+    """The next worker knows that the login has worked, so it does not retry quickly."""
+    sim.returns("a", ACCEPTED, MAY_LOCK)
+    before = Watched(sim, "x://a").run(50.0)
+    Watched(sim, "x://a", before=before).run(150.0)
+    assert sim.probed["a"] == pytest.approx([0, 10, 40, 50, 80, 140])
 
 
 def test_a_refused_login_keeps_the_pause_that_its_probe_requires(sim: Simulation) -> None:

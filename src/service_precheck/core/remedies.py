@@ -262,9 +262,9 @@ ADVICE = {
         "or the password may end with a line break. Repeated failed logins can lock an account, so "
         "the delay between attempts grows from 1 s to 30 s, unless you set `#interval=`. At a "
         "server that locks no account, it stays below 3 s for the first three minutes. If the "
-        "password file changes, the gate retries early. With `#aws-iam`, check the role's trust "
-        "policy and its permission `rds-db:connect`, and that the database and its user allow IAM "
-        "logins.",
+        "password file changes, the gate retries early. After a login has worked, the monitor "
+        "pauses for up to ten minutes. With `#aws-iam`, check the role's trust policy and its "
+        "permission `rds-db:connect`, and that the database and its user allow IAM logins.",
         pod="After a Secret has changed, restart the pods that read it as a variable.",
         container="Most database images set the password only at their first start, so an old "
         "volume keeps the old password.",

@@ -57,6 +57,9 @@ MAX_REFUSED_SECONDS = 30.0
 # refusal. The delay and the next attempt together take less than three seconds.
 LATE_USER_SECONDS = 180.0
 MAX_LATE_USER_DELAY_SECONDS = 2.5
+# The monitor's delays after the refusal of a login that has worked. See `monitor.watcher`.
+MIN_ROTATED_SECONDS = 30.0
+MAX_ROTATED_SECONDS = 600.0
 # Some servers block an address after 100 aborted handshakes. With these delays, that takes over an
 # hour.
 MIN_ABORTED_SECONDS = 1.0
@@ -119,6 +122,15 @@ def refused_wait(
     doublings = min(refusals - 1, 10)
     longest = MAX_LATE_USER_DELAY_SECONDS if expects_user else MAX_REFUSED_SECONDS
     return min(MIN_REFUSED_SECONDS * 2.0**doublings, longest)
+
+
+def rotated_wait(refusals: int, interval: float) -> float:
+    """Return the delay after this many refusals of a login that has worked: 30, 60 ... 600 s.
+
+    It is never shorter than the monitor's `interval`.
+    """
+    doublings = min(refusals - 1, 10)
+    return max(interval, min(MIN_ROTATED_SECONDS * 2.0**doublings, MAX_ROTATED_SECONDS))
 
 
 def aborted_wait(handshakes: int) -> float:

@@ -3,6 +3,12 @@
 Until everything has been ready at the same time, the watcher probes what is not ready as often as
 the gate does. From then on, it probes each dependency after `every` seconds, and a second after a
 failure. It also probes at once if the application's calls suggest a change.
+
+If a server refuses a login that has worked, somebody has probably rotated the password. Where
+refusals can lock the account, repeating the old password would also lock out the pods that have the
+new one. So the pauses then start at 30 s, and double up to ten minutes. The last verdict stays
+valid meanwhile, and the prober tries a changed password file at once. A worker that takes over
+starts these pauses again. It has just started, so the application logs in again, too.
 """
 
 from __future__ import annotations
@@ -16,7 +22,7 @@ from dataclasses import replace
 from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine.prober import FOREVER, Prober
-from service_precheck.engine.schedule import MIN_REFUSED_SECONDS
+from service_precheck.engine.schedule import MIN_REFUSED_SECONDS, rotated_wait
 from service_precheck.engine.state import State
 from service_precheck.engine.tree import Leaf, Node, Tree, walk
 from service_precheck.engine.workers import Workers
@@ -219,7 +225,9 @@ class Watcher:
         self._workers.shortage = ""
         for leaf in self._prober.waiting():
             interval = leaf.plan.interval or self._every
-            if leaf.checked + EXPIRY_INTERVALS * interval < clock.monotonic():
+            # Until a refused login is due again, its attempts only look at the credential files.
+            fresh_since = leaf.pacing.refused_until if leaf.pacing.refusals else leaf.checked
+            if fresh_since + EXPIRY_INTERVALS * interval < clock.monotonic():
                 node = self._members[leaf]
                 self._dependencies[node] = self._dependencies[node].expired()
 
@@ -234,13 +242,18 @@ class Watcher:
             # and they must not all leave.
             address = leaf.plan.target.host or leaf.plan.target.path
             verdict = ready(f"{address} listens, but is too busy to accept a connection")
+        may_lock_out = _may_lock_out_others(leaf, verdict)
+        if may_lock_out:
+            wait = rotated_wait(leaf.pacing.refusals + 1, leaf.plan.interval or self._every)
+            verdict = verdict.replace(retry_after=wait)
         was_settled = leaf.settled
         self._tree.note(leaf, verdict)
         has_succeeded = leaf.plan.must_be_ready and verdict.ready
         if leaf.settled:
             self._failures[leaf] = 0
         elif not has_succeeded:
-            self._failures[leaf] += 1
+            # After a long pause, a second refusal is enough. The first may have been a blip.
+            self._failures[leaf] += 2 if may_lock_out else 1
         # If a watch or a late attempt repeats its verdict, no probe has started.
         self._last_starts[leaf] = self._starts.pop(leaf, clock.monotonic())
         took = clock.monotonic() - self._last_starts[leaf]
@@ -375,6 +388,11 @@ def _has_new_cause(node: Node, dependency: Dependency) -> bool:
     if dependency.probed != Condition.DOWN or dependency.cause is None or _is_undecided(node):
         return False
     return all(change.cause != dependency.cause for change in dependency.outage())
+
+
+def _may_lock_out_others(leaf: Leaf, verdict: Verdict) -> bool:
+    """Return True if a login that has worked is refused, and repeating it may lock the account."""
+    return leaf.has_worked and verdict.cause == Cause.AUTH_REFUSED and not verdict.locks_no_account
 
 
 def _is_unfinished(verdict: Verdict) -> bool:
