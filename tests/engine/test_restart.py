@@ -48,6 +48,15 @@ def test_it_exits_after_two_minutes(sim: Simulation, texts: list[str]) -> None:
     assert "the password for x://a" in words.sentence(outcome)
 
 
+def test_it_exits_if_the_server_requires_a_password(sim: Simulation) -> None:
+    """With an empty password, the probe of Redis does not try to log in."""
+    sim.returns("a", Verdict(Cause.AUTH_REQUIRED, "requires a password"))
+    outcome = run(sim, TARGET)
+    assert outcome.status is ExitStatus.RESTART
+    assert RESTART_SECONDS <= outcome.waited < RESTART_SECONDS + 5
+    assert "the password for x://a" in words.sentence(outcome)
+
+
 def test_another_cause_starts_the_two_minutes_again(sim: Simulation) -> None:
     """A server that was down has not refused anything during that time."""
     sim.script("a", lambda time: DOWN if 60 < time < 600 else REFUSED)
@@ -92,17 +101,35 @@ def test_other_gates_keep_waiting(sim: Simulation, settings: dict[str, bool]) ->
         ("redis://cache#sentinel=main#sentinel-password-env=DB_PASSWORD", True),
         ("postgresql://app:tulip7@env(DB_HOST)/shop", False),
         ("env(DB_HOST)#password-file=/password", False),
-        ("env(PLAIN_URL)", False),
+        ("env(DB_HOST)#aws-iam#aws-region=eu-west-1", False),
+        ("env(API_URL)#token-file=/token", False),
+        ("redis://env(DB_HOST):6379/0", False),
+        ("postgresql://app:env(EMPTY)@db/shop", True),
+        ("redis://:env(EMPTY)@cache", True),
+        ("env(URL_WITH_EMPTY_PASSWORD)", True),
+        ("env(PLAIN_URL)", True),
+        ("env(MONGO_URL)", True),
+        ("env(REPORTS_DB_HOST)", True),
+        ("env(REDIS_HOST)#role=primary", True),
     ],
 )
 def test_passwords_from_variables(text: str, expected: bool) -> None:
-    """Each way to take a password from a variable counts, and no other use of a variable does."""
+    """Each way to take a password from a variable counts, even if that password is empty."""
     variables = {
         "DATABASE_URL": "postgresql://app:tulip7@orders/shop",
         "DB_HOST": "db",
         "DB_USER": "app",
         "DB_PASSWORD": "tulip7",
         "PLAIN_URL": "redis://cache",
+        "API_URL": "http://api/",
+        "EMPTY": "",
+        "URL_WITH_EMPTY_PASSWORD": "postgresql://app:@orders/shop",
+        "MONGO_URL": "mongodb://app:@documents/shop",
+        "REPORTS_DB_HOST": "reports",
+        "REPORTS_DB_USER": "app",
+        "REPORTS_DB_PASSWORD": "",
+        "REDIS_HOST": "sessions",
+        "REDIS_PASSWORD": "",
     }
     targets = leaves(parse_all([(text, "")], variables))
     assert {target.has_password_from_variable for target in targets} == {expected}

@@ -52,6 +52,8 @@ class Cause(StrEnum):
 # An attempt with one of these causes cost nobody anything. NAME_NOT_FOUND costs a DNS query.
 NOT_REACHED = frozenset((Cause.REFUSED, Cause.MESH, Cause.UNREACHABLE, Cause.CONNECT_TIMEOUT))
 TLS_CAUSES = frozenset(cause for cause in Cause if cause.name.startswith("TLS_"))
+# The server has refused the credentials, or requires some.
+PASSWORD_CAUSES = frozenset((Cause.AUTH_REFUSED, Cause.AUTH_REQUIRED))
 # The first step for a frequent cause, if the probe has no hint. Each fits every target.
 FIRST_STEPS = {
     Cause.NAME_NOT_FOUND: "check the name, and that the server is running",

@@ -7,8 +7,8 @@ opens, it probes each leaf whose last verdict is older than a second.
 A process keeps its variables for as long as it runs, so a gate would never notice that somebody has
 corrected a Secret. An application without a gate does, because it crashes, and the kubelet starts
 it with fresh variables. So a gate that `is_restarted` exits once a server has refused a password
-from its variables for two minutes. It never does so for a target with a timeout, which would then
-start again, and never expire.
+from its variables for two minutes, or has required one that these variables lack. It never does so
+for a target with a timeout, which would then start again, and never expire.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator
 
-from service_precheck.core.causes import Cause
+from service_precheck.core.causes import PASSWORD_CAUSES, Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 from service_precheck.system import cleanup, clock, signals
@@ -100,6 +100,8 @@ class Gate:
             self._optional_deadline += OPTIONAL_GRACE_SECONDS
         # The number of failures when the gate last checked whether it can still open.
         self._judged = 0
+        # For each leaf whose last verdict has one of PASSWORD_CAUSES, since when that has been so.
+        self._rejected_since: dict[Leaf, float] = {}
         self._needs_restart = False
 
     def waited(self) -> float:
@@ -220,6 +222,10 @@ class Gate:
         else:
             longest = self._deadlines.longest_pause(leaf)
         self._prober.retry(leaf, verdict, longest=longest, interval=self._interval(leaf))
+        if verdict.cause in PASSWORD_CAUSES:
+            self._rejected_since.setdefault(leaf, leaf.checked)
+        else:
+            self._rejected_since.pop(leaf, None)
         self._needs_restart |= self._has_outdated_password(leaf)
         if self._report.verbose:
             self._report.attempted(self._tree.state(leaf))
@@ -229,7 +235,7 @@ class Gate:
         """Return True if a leaf blocks the gate, and only new variables may change that."""
         if not (self.settings.is_restarted and leaf.plan.target.has_password_from_variable):
             return False
-        if not leaf.pacing.refusals or leaf.checked - leaf.pacing.refused_since < RESTART_SECONDS:
+        if leaf.checked - self._rejected_since.get(leaf, leaf.checked) < RESTART_SECONDS:
             return False
         if self.settings.timeout is not None or leaf.plan.optional or not leaf.plan.must_be_ready:
             return False

@@ -10,7 +10,7 @@ import signal
 from collections.abc import Iterable
 
 from service_precheck.arguments import OPEN
-from service_precheck.core.causes import FIRST_STEPS, Cause
+from service_precheck.core.causes import FIRST_STEPS, PASSWORD_CAUSES, Cause
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import escaped, seconds
 from service_precheck.core.verdict import NO_ANSWER
@@ -140,7 +140,7 @@ def sentence(outcome: Outcome) -> str:
         return f"open {took}: {_result(outcome.states)}"
     blocked = blocking(outcome.states)
     if outcome.status is ExitStatus.RESTART:
-        refused = [state for state in leaves(blocked) if state.cause is Cause.AUTH_REFUSED]
+        refused = [state for state in leaves(blocked) if state.cause in PASSWORD_CAUSES]
         return (
             f"restarting {took} to read the variables again, "
             f"because the password for {listed(refused, MAX_NAMED)} may have changed"

@@ -412,7 +412,8 @@ class Target(Immutable):
         address, and its probe only reports this problem.
     found_in: the settings in which `auto` has found the target; none if the user has written it.
     inference: set for the targets of `auto`, and for a whole `env(NAME)` that names a server.
-    is_password_inserted: True if `password` is the value of a variable, or a part of one.
+    is_password_inserted: True if `password` is the value of a variable, or a part of one. It may
+        be empty.
     """
 
     def __init__(

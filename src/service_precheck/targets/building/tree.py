@@ -71,7 +71,9 @@ class Builder:
             target = checked(target, template, self.variables)
             if self.probed:
                 check_for_probing(target, template, self.variables)
-            if target.password and may_insert_password:
+            # An empty password counts, too, unless an option or a parameter has the secret.
+            lacks_secret = not target.replace(user="").has_credentials()
+            if may_insert_password and (target.password or lacks_secret):
                 return target.replace(is_password_inserted=True)
             return target
 
