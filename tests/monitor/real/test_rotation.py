@@ -12,10 +12,11 @@ from harness.attempts import built, verdict_on
 from harness.protocols.mysql.mariadb import MariaDB
 from service_precheck.core.verdict import Verdict
 from service_precheck.monitor import watcher
+from service_precheck.monitor.health import Health
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.target import Target
 from tests.engine.simulated import Simulation
-from tests.monitor.test_watcher import Watched
 
 pytestmark = pytest.mark.xdist_group("monitor")
 
@@ -55,5 +56,10 @@ def test_when_the_old_password_locks_the_account(
             for pod in range(pods):
                 sim.script(f"pod{pod}", log_in)
             sim.at(ROTATION, lambda: server.sql("ALTER USER app IDENTIFIED BY 'new-word'"))
-            Watched(sim, *(f"x://pod{pod}" for pod in range(pods))).run(ROTATION + seconds)
+            root = parse_all([(f"x://pod{pod}", "") for pod in range(pods)])
+            watching = watcher.Watcher(root, 10.0, lambda _: None, lambda _: None, Health())
+            # Let the first regular pause be as long as the others.
+            watching._share = 1.0
+            sim.at(ROTATION + seconds, watching.close)
+            watching.run()
         assert is_locked(server) == locks
