@@ -406,7 +406,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "migrations": migrations,
     "delay": partial(first_steps, "steps-delay", "mean"),
     "lateness": lateness,
-    "late-user": late_user,
+    "late_user": late_user,
     "load": partial(compared, SERVER_LOAD, (WAIT4X, "no gate")),
     "verdicts": verdicts,
     "published": published_port,
