@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from service_precheck.discovery.search import MAX_TARGETS
 from service_precheck.targets import auto
-from service_precheck.targets.building.guessed import Discovery, discover
+from service_precheck.targets.building.auto_targets import Discovery, discover
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves, may_start_without
 from service_precheck.targets.target import TIMEOUT

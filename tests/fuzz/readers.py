@@ -35,7 +35,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets import grammar
 from service_precheck.targets.auto import LOGIN, merged
-from service_precheck.targets.building.guessed import discover
+from service_precheck.targets.building.auto_targets import discover
 from service_precheck.targets.groups import leaves, may_start_without
 from service_precheck.targets.target import Target
 from tests.fuzz.trees import files_in, unpacked

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.auto import merged
-from service_precheck.targets.building.guessed import discover
+from service_precheck.targets.building.auto_targets import discover
 from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target

@@ -30,9 +30,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Run the probe of a target's scheme, if necessary without credentials. Raises NotReady."""
     if target.inference is None:
         return _probe(target, attempt)
-    from service_precheck.probe_steps import inferred  # noqa: PLC0415 only for discovered targets
+    from service_precheck.probe_steps import protocol_check  # noqa: PLC0415 rarely needed
 
-    return inferred.probe(target, attempt, _probe)
+    return protocol_check.probe(target, attempt, _probe)
 
 
 def _probe(target: Target, attempt: Attempt) -> Verdict:

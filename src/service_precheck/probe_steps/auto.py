@@ -12,7 +12,7 @@ from service_precheck.system import threads
 from service_precheck.system.environment import detect_runtime
 from service_precheck.system.files import read_bytes
 from service_precheck.targets.auto import FILE, merged
-from service_precheck.targets.building.guessed import Discovery, discover, settings_behind
+from service_precheck.targets.building.auto_targets import Discovery, discover, settings_behind
 from service_precheck.targets.groups import Group, is_auto
 from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
 from service_precheck.targets.target import OPTIONAL

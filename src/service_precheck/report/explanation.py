@@ -19,7 +19,7 @@ from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
 from service_precheck.targets.auto import LOGIN
-from service_precheck.targets.building.guessed import Discovery, settings_behind
+from service_precheck.targets.building.auto_targets import Discovery, settings_behind
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
 from service_precheck.targets.options.dns import ABSOLUTE, SERVER, TYPE
 from service_precheck.targets.options.proxies import PROXY

@@ -11,7 +11,7 @@ from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.waits import ContainerWait
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.targets.building.guessed import ignoring
+from service_precheck.targets.building.auto_targets import ignoring
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Target
 

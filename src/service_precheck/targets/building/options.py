@@ -44,9 +44,9 @@ def read_options(
         if problem := misplaced.in_option(template.written, table):
             problems.append(problem)
         elif name not in table:
-            from service_precheck.targets.advice import guesses  # noqa: PLC0415 only for errors
+            from service_precheck.targets.advice import did_you_mean  # noqa: PLC0415 only for errors
 
-            problems.append(guesses.unknown_option(template, table, scheme))
+            problems.append(did_you_mean.unknown_option(template, table, scheme))
         elif not table[name].many and name in names:
             both = "" if table[name] in COMMON else ", or write two targets to check both"
             advice, part = f"keep one of them{both}", f"#{template.written}"

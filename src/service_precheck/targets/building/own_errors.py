@@ -15,7 +15,7 @@ from service_precheck.connections.kinds import Format, kind_of
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.secret_names import password_start
 from service_precheck.targets import auto, schemes
-from service_precheck.targets.advice import guesses, misplaced
+from service_precheck.targets.advice import did_you_mean, misplaced
 from service_precheck.targets.groups import AUTO, GROUP_OPTION_NAMES
 from service_precheck.targets.target import AnyOption, Scheme
 from service_precheck.targets.templates.template import (
@@ -126,7 +126,7 @@ def _errors_in_all_schemes(
                 return []
     if error := misplaced.in_option(option.written, table):
         return [error]
-    return errors or [guesses.unknown_option(option, table, typed, is_for_any=typed is None)]
+    return errors or [did_you_mean.unknown_option(option, table, typed, is_for_any=typed is None)]
 
 
 def _possible_schemes(typed: Scheme | None) -> Iterator[Scheme]:

@@ -125,9 +125,9 @@ def _read(
             connection = reader.read(address, environment)
         return for_connection(connection, options, variables)
     except UsageError as error:
-        from service_precheck.targets.advice import guesses  # noqa: PLC0415 only for errors
+        from service_precheck.targets.advice import did_you_mean  # noqa: PLC0415 only for errors
 
-        raise UsageError(*guesses.with_advice(error.errors, address.outline, scheme)) from None
+        raise UsageError(*did_you_mean.with_advice(error.errors, address.outline, scheme)) from None
 
 
 def for_connection(
@@ -178,9 +178,9 @@ def _load(name: str, address: str = "") -> Scheme:
         )
         raise invalid(f"the package that adds {name}:// does not load: {error}", advice) from None
     if scheme is None:
-        from service_precheck.targets.advice import guesses  # noqa: PLC0415 only for errors
+        from service_precheck.targets.advice import did_you_mean  # noqa: PLC0415 only for errors
 
-        raise UsageError(guesses.unknown_scheme(address))
+        raise UsageError(did_you_mean.unknown_scheme(address))
     return scheme
 
 

@@ -83,10 +83,10 @@ class Builder:
         environment = self.variables.values if self.probed else {}
         try:
             if template.whole_variable:
-                from . import inferred  # noqa: PLC0415 other targets do not need discovery
+                from . import login_targets  # noqa: PLC0415 other targets do not need discovery
 
                 check = partial(self.checked, template=template)
-                if node := inferred.for_variable(template, self.variables, environment, check):
+                if node := login_targets.for_variable(template, self.variables, environment, check):
                     return node
             return self.checked(read_single(template, self.variables, environment), template)
         except UsageError as error:

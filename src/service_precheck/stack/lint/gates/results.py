@@ -10,7 +10,7 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.containers.results import IncompleteStart, incomplete_starts
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.targets.building.guessed import ignore_advice
+from service_precheck.targets.building.auto_targets import ignore_advice
 
 
 def check_results(stack: Stack) -> Iterator[Finding]:

@@ -46,7 +46,7 @@ from service_precheck.targets.templates.template import (
     walk,
 )
 
-from .guesses import at_offered_port, guessed_targets, hides_port, is_inferred, may_hide_login
+from .discovered import at_offered_port, guessed_targets, hides_port, is_inferred, may_hide_login
 from .resolved import ResolvedContainer, as_started
 from .secrets import SecretValue
 

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from service_precheck.stack.model.api.sources import SourceKind
+from service_precheck.stack.model.containers.discovered import is_inferred, password_variable
 from service_precheck.stack.model.containers.gates import GateCall, gate
-from service_precheck.stack.model.containers.guesses import is_inferred, password_variable
 from service_precheck.stack.why.answer.steps import Diagnosis
 from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.pods import settings

@@ -14,13 +14,13 @@ from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.model.containers import gate_log
-from service_precheck.stack.model.containers.gate_log import GateLine
-from service_precheck.stack.model.containers.gates import GateCall, gate
-from service_precheck.stack.model.containers.guesses import (
+from service_precheck.stack.model.containers.discovered import (
     at_offered_port,
     guessed_targets,
     is_inferred,
 )
+from service_precheck.stack.model.containers.gate_log import GateLine
+from service_precheck.stack.model.containers.gates import GateCall, gate
 from service_precheck.stack.model.needs.mentions import valid_targets
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject, is_job

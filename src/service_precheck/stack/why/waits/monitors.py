@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 from service_precheck.core.causes import Cause
 from service_precheck.stack.model.api.sources import SourceKind
 from service_precheck.stack.model.containers import gate_log
+from service_precheck.stack.model.containers.discovered import is_inferred
 from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.model.containers.gates import read_arguments
-from service_precheck.stack.model.containers.guesses import is_inferred
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.stack import Stack

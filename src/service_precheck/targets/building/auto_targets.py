@@ -27,7 +27,7 @@ from service_precheck.targets.target import (
 )
 from service_precheck.targets.templates.template import Phrase, TargetTemplate
 
-from . import inferred
+from . import login_targets
 from .tree import Builder
 from .variables import Variables
 
@@ -77,7 +77,7 @@ def discover(
     for guess in found.guesses:
         servers = logins_for(index, guess) if auto[LOGIN] else []
         built = [(share, _with_login(server, settings, environment)) for share, server in servers]
-        for share, node in built or [(guess, inferred.without_login(guess.addresses))]:
+        for share, node in built or [(guess, login_targets.without_login(guess.addresses))]:
             nodes.append(_finished(node, share, auto, has_timeout))
     return Discovery(tuple(nodes), found.skipped, settings.service_links)
 
@@ -117,7 +117,7 @@ def over_tls(target: Target) -> Target:
         # Its probe would begin in plain text, even with `#tls`.
         service = None
     address = Address(target.host, target.port, service, uses_tls=True)
-    return next(leaves(inferred.without_login([address])))
+    return next(leaves(login_targets.without_login([address])))
 
 
 def _options(guess: Guess, auto: Target, has_timeout: bool) -> Given:
@@ -147,6 +147,10 @@ def _with_login(server: Server, settings: Settings, environment: Mapping[str, st
     check = partial(builder.checked, template=TargetTemplate("", Phrase(), ()))
     is_variable = server.setting in environment
     try:
-        return inferred.for_server(server, (), builder.variables, check, is_variable=is_variable)
+        return login_targets.for_server(
+            server, (), builder.variables, check, is_variable=is_variable
+        )
     except UsageError as error:
-        return inferred.withholding(server, Unsupported(error.errors[0]), is_variable=is_variable)
+        return login_targets.withholding(
+            server, Unsupported(error.errors[0]), is_variable=is_variable
+        )

@@ -12,7 +12,7 @@ from service_precheck.discovery.values import Skip
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.auto import FILE, LOGIN
-from service_precheck.targets.building.guessed import discover
+from service_precheck.targets.building.auto_targets import discover
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Target
 
