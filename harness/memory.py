@@ -33,7 +33,7 @@ from service_precheck.net import sockets
 from service_precheck.net.addresses import endpoint
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.stream import Stream
-from service_precheck.net.tls_settings import Session, Settings
+from service_precheck.net.tls_settings import Session, TlsSettings
 from service_precheck.system import clock, polling
 
 if TYPE_CHECKING:
@@ -196,7 +196,7 @@ def chain_of(authority: Authority) -> tuple[bytes, ...]:
 def installed(network: Network) -> Iterator[None]:
     """Replace the functions that use the network or the clock."""
 
-    def upgrade(self: Stream, settings: Settings, host: str) -> Session:
+    def upgrade(self: Stream, settings: TlsSettings, host: str) -> Session:
         if self._buffer:
             raise blocked(Cause.PROTOCOL, f"{self.peer} sent data before the TLS handshake")
         self.session = Session("TLSv1.3", "".join(settings.alpn[:1]), host, 90, network.chain)

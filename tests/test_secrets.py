@@ -31,7 +31,7 @@ from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.secrets import Secrets
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.connect import connect
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.targets import schemes
 from service_precheck.targets.grammar import parse
 from service_precheck.targets.options.security import PASSWORD_OPTIONS
@@ -679,7 +679,7 @@ def test_secret_in_a_name_for_tls(authority: Authority) -> None:
             connect(secure.host, secure.port, attempt) as connection,
             pytest.raises(NotReady) as caught,
         ):
-            connection.upgrade(Settings(ca=str(authority.file)), f"{CANARY}.invalid")
+            connection.upgrade(TlsSettings(ca=str(authority.file)), f"{CANARY}.invalid")
     assert "is not for ***.invalid, but" in caught.value.verdict.seen
 
 

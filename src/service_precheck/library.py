@@ -20,7 +20,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.plan import expanded
 from service_precheck.engine.reports import Progress
-from service_precheck.engine.state import ExitStatus, Outcome, Settings, State
+from service_precheck.engine.state import ExitStatus, GateSettings, Outcome, State
 from service_precheck.engine.workers import Workers
 from service_precheck.report.words import reason, reasons, sentence
 from service_precheck.system import cleanup, forks, prefork, threads
@@ -92,7 +92,7 @@ def wait(
     return wait_for(root, _settings(timeout, interval, keep_waiting))
 
 
-def wait_for(root: Group, settings: Settings) -> Outcome:
+def wait_for(root: Group, settings: GateSettings) -> Outcome:
     """Do what `wait` does. `root` contains the targets, already parsed."""
     with _workers() as workers:
         return _ready(Gate(root, settings, _Silent(), workers=workers).run())
@@ -123,7 +123,7 @@ def look(root: Group, on_defect: Callable[[BaseException], None] | None = None) 
     `on_defect` receives each unexpected exception of a probe.
     """
     with _workers() as workers:
-        gate = Gate(root, Settings(once=True), _Silent(), workers=workers, on_defect=on_defect)
+        gate = Gate(root, GateSettings(once=True), _Silent(), workers=workers, on_defect=on_defect)
         return gate.run()
 
 
@@ -171,11 +171,11 @@ def _ready(outcome: Outcome) -> Outcome:
     )
 
 
-def _settings(timeout: float | None, interval: float | None, keep_waiting: bool) -> Settings:
+def _settings(timeout: float | None, interval: float | None, keep_waiting: bool) -> GateSettings:
     """Return the settings of a wait. Raises UsageError for a wrong argument."""
     given = {"timeout": timeout, "interval": interval}
     require_positive(**{name: value for name, value in given.items() if value is not None})
-    return Settings(timeout, interval, keep_waiting)
+    return GateSettings(timeout, interval, keep_waiting)
 
 
 def require_positive(**arguments: float) -> None:

@@ -26,7 +26,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine import gate, prober
 from service_precheck.engine.reports import Progress
-from service_precheck.engine.state import Outcome, Settings, State
+from service_precheck.engine.state import GateSettings, Outcome, State
 from service_precheck.engine.workers import News, Workers
 from service_precheck.system import clock
 from service_precheck.targets import schemes
@@ -198,7 +198,7 @@ class Simulation:
         """Run a gate with parsed targets until it ends."""
         self.gate = gate.Gate(
             root,
-            Settings(**settings),  # type: ignore[arg-type]
+            GateSettings(**settings),  # type: ignore[arg-type]
             self.record,
             workers=cast("Workers", self),
             on_defect=self.defects.append,

@@ -28,7 +28,7 @@ import os, sys
 sys.path.insert(0, {str(SOURCE)!r})
 from service_precheck.engine import prober, schedule, workers
 from service_precheck.engine.gate import Gate
-from service_precheck.engine.state import Settings
+from service_precheck.engine.state import GateSettings
 from service_precheck.report.plain import Plain
 from service_precheck.targets.grammar import parse_all
 
@@ -49,7 +49,7 @@ class Report(Plain):
 
 prober.DELAY_PER_TARGET_SECONDS = schedule.MIN_INTERVAL_SECONDS = 0.0
 root = parse_all([(text, "") for text in sys.argv[1:]], {{}})
-Gate(root, Settings(interval=0.001), Report(2, False, True), workers=workers.Workers(4)).run()
+Gate(root, GateSettings(interval=0.001), Report(2, False, True), workers=workers.Workers(4)).run()
 """
 
 

@@ -16,7 +16,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.library import parsed
 from service_precheck.monitor import folder, records
 from service_precheck.monitor.health import Condition, Dependency, Health
-from service_precheck.monitor.settings import Settings
+from service_precheck.monitor.settings import MonitorSettings
 from service_precheck.monitor.store import Snapshot, Store, WorkerReport
 from tests.monitor.replies import HEALTH
 from tests.monitor.running import until
@@ -32,7 +32,7 @@ def join() -> Iterator[Join]:
     with ExitStack() as stack:
 
         def join(target: str = "redis://:first@cache", checks: str = "") -> Store:
-            settings = Settings(parsed((target,)), 10, parsed((checks,)) if checks else None)
+            settings = MonitorSettings(parsed((target,)), 10, parsed((checks,)) if checks else None)
             store = stack.enter_context(closing(Store(settings)))
             store.join()
             return store
@@ -44,7 +44,7 @@ def join() -> Iterator[Join]:
 @pytest.mark.parametrize("workers", [(False, True), (True, False), (True, True)])
 def test_every_watcher_must_have_been_ready(probes: bool, workers: tuple[bool, bool]) -> None:
     """One watcher probes the targets, and each worker has another one for its checks."""
-    settings = Settings(parsed(("cache",)), 10, parsed(("queue",)))
+    settings = MonitorSettings(parsed(("cache",)), 10, parsed(("queue",)))
     reports = tuple(WorkerReport(checks=Health(was_ready=ready)) for ready in workers)
     snapshot = Snapshot(Health(was_ready=probes), reports=reports)
     assert snapshot.health(settings).was_ready == (probes and all(workers))

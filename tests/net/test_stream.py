@@ -40,7 +40,7 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.connect import connect as connect_tcp
 from service_precheck.net.connect import connect_any, connect_unix
 from service_precheck.net.stream import CHUNK_BYTES, MAX_BUFFERED_BYTES, Stream
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.system import clock
 
 Connect = Callable[..., Stream]
@@ -452,7 +452,7 @@ def test_tls_works_like_tcp(enter: Enter, connect: Connect, authority: Authority
     several TLS records."""
     server = enter(Server(answer(b"!", b"y" * 100_000, then=close), tls=TLS(authority.issue())))
     client = connect(server)
-    session = client.upgrade(Settings(ca=str(authority.file)), "localhost")
+    session = client.upgrade(TlsSettings(ca=str(authority.file)), "localhost")
     assert (session.version, session.name) == ("TLSv1.3", "localhost")
     client.write(b"x" * 70_000 + b"!")
     assert client.read_exactly(100_000) == b"y" * 100_000
@@ -478,7 +478,7 @@ def test_closing_ends_the_tls_session_properly(
 
     server = enter(Server(wait_for_end, tls=TLS(authority.issue())))
     client = connect(server)
-    client.upgrade(Settings(ca=str(authority.file)), "localhost")
+    client.upgrade(TlsSettings(ca=str(authority.file)), "localhost")
     client.close()
     assert server.connections[0].ended.wait(10)
     assert ends == [b""]
@@ -502,7 +502,7 @@ def test_reading_certificates_for_too_long_is_local(
         slow.write_bytes(authority.file.read_bytes())
 
     threading.Thread(target=write_late).start()
-    seen = verdict(lambda: client.upgrade(Settings(ca=str(slow)), "localhost"))
+    seen = verdict(lambda: client.upgrade(TlsSettings(ca=str(slow)), "localhost"))
     assert seen.cause == "local"
     assert seen.seen.startswith("reading the root certificates took longer than ")
 
@@ -512,7 +512,7 @@ def test_data_before_the_tls_handshake_is_refused(enter: Enter, connect: Connect
     attacker could have inserted it."""
     client = connect(enter(Server(say(b"+OK go ahead\r\nINJECTED"))))
     client.read_until(b"\n")
-    seen = verdict(lambda: client.upgrade(Settings(insecure=True), "localhost"))
+    seen = verdict(lambda: client.upgrade(TlsSettings(insecure=True), "localhost"))
     assert (seen.cause, seen.seen) == (
         "protocol",
         f"{client.peer} sent 8 bytes before the TLS handshake",
@@ -528,7 +528,7 @@ def test_the_server_learns_why_the_handshake_failed(
     server = enter(Server(echo, tls=secured))
     client = connect(server)
     with pytest.raises(NotReady):
-        client.upgrade(Settings(), "localhost")
+        client.upgrade(TlsSettings(), "localhost")
     assert server.connections[0].ended.wait(10)
     assert [str(getattr(error, "reason", error)) for error in secured.failures] == [
         "TLSV1_ALERT_UNKNOWN_CA"
@@ -541,7 +541,7 @@ def test_tls_connections_do_not_leak_memory(authority: Authority) -> None:
 
     def attempts(count: int) -> int:
         for _ in range(count):
-            settings = Settings(ca=str(authority.file))
+            settings = TlsSettings(ca=str(authority.file))
             context = tls.Contexts().get(settings)
             channel = tls.TlsClient(settings, "localhost", "peer", context)
             assert not channel.shake_hands()

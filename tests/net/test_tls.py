@@ -20,7 +20,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 from service_precheck.net.tls import Contexts
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 
 
 @pytest.mark.slow
@@ -64,12 +64,12 @@ def test_a_context_is_shared_until_a_file_changes(authority: Authority, tmp_path
     for source, path in ((authority.file, trusted), (mine.chain, cert), (mine.key, key)):
         shutil.copy(source, path)
     contexts = Contexts()
-    settings = Settings(ca=str(trusted), cert=str(cert), key=str(key))
+    settings = TlsSettings(ca=str(trusted), cert=str(cert), key=str(key))
     for path in (trusted, cert, key):
         before = contexts.get(settings)
         assert contexts.get(settings) is before
         # The server's name and the certificate's remaining days concern only the connection.
-        named = Settings(ca=settings.ca, cert=settings.cert, key=settings.key, server_name="x")
+        named = TlsSettings(ca=settings.ca, cert=settings.cert, key=settings.key, server_name="x")
         assert contexts.get(named) is before
         content = path.read_bytes()
         path.write_text("no PEM")
@@ -102,7 +102,7 @@ def test_contexts_do_not_pile_up(authority: Authority, tmp_path: Path) -> None:
     alive: weakref.WeakSet[ssl.SSLContext] = weakref.WeakSet()
     for n in range(20):
         os.link(authority.file, tmp_path / str(n))
-        alive.add(contexts.get(Settings(ca=str(tmp_path / str(n)))))
+        alive.add(contexts.get(TlsSettings(ca=str(tmp_path / str(n)))))
     assert 0 < len(alive) <= 4
     del contexts
     assert not alive

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
-from service_precheck.engine.state import Settings, State
+from service_precheck.engine.state import GateSettings, State
 from service_precheck.targets.groups import GroupKind
 
 
@@ -50,7 +50,7 @@ class Gate:
     """A fake gate. It has fixed values for everything that a report reads."""
 
     def __init__(self, *states: State, timeout: float | None = None, waited: float = 12.0) -> None:
-        self.settings = Settings(timeout)
+        self.settings = GateSettings(timeout)
         self.dependencies = states
         self._waited = waited
 

@@ -25,7 +25,7 @@ from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import counted, escaped
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.plan import expanded
-from service_precheck.engine.state import ExitStatus, Outcome, Settings
+from service_precheck.engine.state import ExitStatus, GateSettings, Outcome
 from service_precheck.report import formats, output
 from service_precheck.report.termination import TerminationLog
 from service_precheck.report.words import opened_unchecked
@@ -191,7 +191,7 @@ def wait(
     folder = options["annotations"]
     return Gate(
         root,
-        Settings(
+        GateSettings(
             options["timeout"],
             options["interval"],
             options["keep-waiting"],

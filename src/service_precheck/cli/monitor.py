@@ -19,7 +19,7 @@ from service_precheck.engine.state import ExitStatus
 from service_precheck.monitor.changes import described
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.runner import Runner
-from service_precheck.monitor.settings import Settings, Site
+from service_precheck.monitor.settings import MonitorSettings, Site
 from service_precheck.net.addresses import host_port, is_address
 from service_precheck.report import output
 from service_precheck.system import cleanup, signals
@@ -69,10 +69,10 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     host, port = given if isinstance(given, tuple) else ("", given)
     output.find_closed_descriptors()
     root = SYNTAX.expand(request.root, environment, optional=True)
-    return _watch(Settings(root, every), Site(port, host))
+    return _watch(MonitorSettings(root, every), Site(port, host))
 
 
-def _watch(settings: Settings, site: Site) -> int:
+def _watch(settings: MonitorSettings, site: Site) -> int:
     began = time.time()
     announced = threading.Event()
 

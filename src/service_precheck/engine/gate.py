@@ -26,7 +26,7 @@ from service_precheck.targets.target import Target
 from .changes import ChangeFilter
 from .prober import FOREVER, Prober
 from .reports import Report
-from .state import ExitStatus, Outcome, Settings, State
+from .state import ExitStatus, GateSettings, Outcome, State
 from .tree import Leaf, Node, Tree, can_pass, upwards, walk
 from .workers import Workers
 
@@ -62,7 +62,7 @@ class Gate:
     def __init__(
         self,
         root: Group,
-        settings: Settings,
+        settings: GateSettings,
         report: Report,
         *,
         workers: Workers | None = None,

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from .state import Outcome, Settings, State
+from .state import GateSettings, Outcome, State
 
 
 class Progress(Protocol):
     """A running gate, as a report sees it. `begun` is the `monotonic()` time of its start."""
 
-    settings: Settings
+    settings: GateSettings
     begun: float
 
     def waited(self) -> float:

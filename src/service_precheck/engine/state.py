@@ -32,7 +32,7 @@ class ExitStatus(IntEnum):
     NOT_FOUND = 127
 
 
-class Settings(NamedTuple):
+class GateSettings(NamedTuple):
     """How to wait. Durations are in seconds.
 
     `timeout` is None for no timeout, and `interval` is None for the delays of the schedule. With

@@ -5,7 +5,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from typing import Self
 
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 
 
 @dataclass
@@ -24,7 +24,7 @@ class Access:
     host: str
     port: int
     namespace: str
-    settings: Settings | None
+    settings: TlsSettings | None
     token: Callable[[str | None], str]
     path: str = ""
     files: ExitStack = field(default_factory=ExitStack)

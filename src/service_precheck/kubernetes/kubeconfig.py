@@ -16,7 +16,7 @@ from service_precheck.net import http1
 from service_precheck.net.addresses import is_address, is_name
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.location import follow
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.system.files import read_secret, read_whole
 
 from .access import Access
@@ -91,7 +91,7 @@ def _server(cluster: Entry, user: Entry) -> http1.Location:
 
 def _tls_settings(
     access: Access, cluster: Entry, user: Entry, credentials: Credentials | None
-) -> Settings:
+) -> TlsSettings:
     server_name = cluster.text("tls-server-name")
     if server_name and not (is_name(server_name) or is_address(server_name)):
         raise cluster.error("tls-server-name", "is not a host name")
@@ -109,7 +109,7 @@ def _tls_settings(
         key = _file(access, user, "client-key", lambda key: key_error(cert, key))
         if cert and not key:
             raise user.error("client-key", "is not set, but client-certificate is")
-    return Settings(
+    return TlsSettings(
         ca=ca,
         server_name=server_name,
         alpn=("http/1.1",),

@@ -11,7 +11,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.net.addresses import read_port
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.system import extras
 from service_precheck.system.environment import home_folder
 from service_precheck.system.files import file_version, read_secret, read_text
@@ -91,6 +91,6 @@ def _in_pod(host: str) -> Access:
     if port is None:
         raise blocked(Cause.LOCAL, "KUBERNETES_SERVICE_PORT is not a port number")
     namespace = read_text(f"{ACCOUNT}/namespace")
-    settings = Settings(ca=f"{ACCOUNT}/ca.crt", alpn=("http/1.1",), alpn_optional=True)
+    settings = TlsSettings(ca=f"{ACCOUNT}/ca.crt", alpn=("http/1.1",), alpn_optional=True)
     token = f"{ACCOUNT}/token"
     return Access(host, port, namespace, settings, lambda _: read_secret(token))

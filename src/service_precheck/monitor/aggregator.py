@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from service_precheck.system import clock
 
 from .calls import Tallies, Tally
-from .settings import Settings
+from .settings import MonitorSettings
 from .store import Store
 from .tracking import Recorder
 
@@ -16,7 +16,9 @@ from .tracking import Recorder
 class CallAggregator:
     """One worker's part in this exchange. Only one thread may use it at a time."""
 
-    def __init__(self, settings: Settings, store: Store, recorders: Mapping[str, Recorder]) -> None:
+    def __init__(
+        self, settings: MonitorSettings, store: Store, recorders: Mapping[str, Recorder]
+    ) -> None:
         self._settings = settings
         self._store = store
         self._recorders = recorders

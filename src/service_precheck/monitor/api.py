@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from service_precheck.core.errors import Masked, UsageError, closest, invalid
 from service_precheck.engine.plan import expanded
-from service_precheck.engine.state import ExitStatus, Outcome, State
-from service_precheck.engine.state import Settings as WaitSettings
+from service_precheck.engine.state import ExitStatus, GateSettings, Outcome, State
 from service_precheck.library import log_notes, look, parsed, require_positive, wait_for
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock, prefork
@@ -37,7 +36,7 @@ from .checks import LOOP_ADVICE, Checks, is_async
 from .health import Health
 from .requests import RequestRecorder
 from .runner import Runner
-from .settings import DEFAULT_LIMITS, REQUESTS_KEY, Settings, Site
+from .settings import DEFAULT_LIMITS, REQUESTS_KEY, MonitorSettings, Site
 from .tracking import Ignored, Recorder, Tracker, require_ignored
 from .worker import Worker, wait_until
 from .wrap import App, FlaskApp, StarletteApp, wrapped
@@ -81,7 +80,7 @@ class Monitor:
         for value in limits.values() if isinstance(limits, Mapping) else (limits,):
             if not isinstance(value, CallLimits):
                 raise TypeError('limits must be CallLimits(...), or {"NAME": CallLimits(...)}')
-        self._settings = Settings(self._read_targets(targets), every, limits=limits)
+        self._settings = MonitorSettings(self._read_targets(targets), every, limits=limits)
         self._runner = Runner(self._settings, log_change)
         self._requests = RequestRecorder(self._settings.limits_of(REQUESTS))
         self._requests.on_first_call = partial(self._join, self._requests)
@@ -346,13 +345,13 @@ class Monitor:
         if self._postpone(self._start_after_wait):
             if takes_requests and self._runner.was_ready():
                 return look(self._settings.targets)
-            return wait_for(self._settings.targets, WaitSettings(timeout))
+            return wait_for(self._settings.targets, GateSettings(timeout))
         worker = self._start_worker()
         is_first_call, self._waited = self._waited is not worker, worker
         if is_first_call and takes_requests and worker.snapshot().was_ready:
             # The replica stays in service during an outage, so a new worker must answer requests.
             return _known_outcome(worker, timeout or FIRST_RESULTS_SECONDS)
-        outcome = wait_for(self._settings.targets, WaitSettings(timeout))
+        outcome = wait_for(self._settings.targets, GateSettings(timeout))
         # The watcher has its own probes. The next read must not contradict this result.
         wait_until(lambda: _agrees(worker.snapshot().probes, outcome), CATCH_UP_SECONDS)
         return outcome

@@ -18,7 +18,7 @@ from service_precheck.system.environment import CAN_RUN_MONITOR
 from .changes import Listener
 from .folder import remove_unused
 from .health import Dependency, Health
-from .settings import Settings, Site
+from .settings import MonitorSettings, Site
 from .store import Store
 from .tracking import Recorder
 from .worker import CACHE_SECONDS, LOCK, Worker, wait_until
@@ -36,7 +36,7 @@ class Runner:
     The application can add `listeners`, and `recorders` by name, at any time.
     """
 
-    def __init__(self, settings: Settings, changed: Callable[[Dependency], None]) -> None:
+    def __init__(self, settings: MonitorSettings, changed: Callable[[Dependency], None]) -> None:
         self._settings = settings
         self.listeners = [Listener(changed, urgent=True)]
         self.recorders: dict[str, Recorder] = {}

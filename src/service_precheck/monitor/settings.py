@@ -30,7 +30,7 @@ class Site:
 
 
 @dataclass
-class Settings:
+class MonitorSettings:
     """The targets, the seconds between two probes, the application's checks, and the endpoints.
 
     `limits` applies to all dependencies, or contains the limits of some, by name.

@@ -26,7 +26,7 @@ from . import records
 from .calls import Tallies
 from .folder import Folder, digest, path_for, remove_unused
 from .health import Health, Timeline, combined
-from .settings import Settings
+from .settings import MonitorSettings
 
 # Raise this when a shared dataclass changes, so that different versions use different folders.
 FORMAT_VERSION = 6
@@ -63,7 +63,7 @@ class Snapshot:
         left = tuple(check for check in self.left.dependencies if check.state.target not in decided)
         return combined([running, Health(left, was_ready=True)])
 
-    def without_app(self, settings: Settings) -> Health:
+    def without_app(self, settings: MonitorSettings) -> Health:
         """Return the results for the targets and the checks.
 
         The application's port does not count for `was_ready`, because it may open after `wait`.
@@ -73,7 +73,7 @@ class Snapshot:
             health = combined([health, self.checks()])
         return Health(health.dependencies, self.was_ready or (health.was_ready and health.is_up))
 
-    def health(self, settings: Settings) -> Health:
+    def health(self, settings: MonitorSettings) -> Health:
         """Return the results for all dependencies."""
         health = self.without_app(settings)
         now = clock.monotonic()
@@ -89,7 +89,7 @@ class Store:
     cannot be read or written, the last results stay until they expire.
     """
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: MonitorSettings) -> None:
         self._settings = settings
         self._key = f"{FORMAT_VERSION} {settings.public_key()}"
         # Other users could use this hash to guess passwords if it were in the folder's name.

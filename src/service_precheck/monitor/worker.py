@@ -26,7 +26,7 @@ from .changes import Listener, warn
 from .health import Dependency, Health, Timeline
 from .roles import Election, Role
 from .server import EndpointServer
-from .settings import Settings, Site
+from .settings import MonitorSettings, Site
 from .store import Snapshot, Store, WorkerReport
 from .tracking import Recorder
 from .watcher import Watcher
@@ -57,7 +57,7 @@ class Worker:
 
     def __init__(
         self,
-        settings: Settings,
+        settings: MonitorSettings,
         listeners: Sequence[Listener[Dependency]],
         recorders: Mapping[str, Recorder],
     ) -> None:

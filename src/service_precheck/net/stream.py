@@ -23,7 +23,7 @@ from .attempt import CANCEL_CHECK_SECONDS, Attempt, Cancelled
 
 if TYPE_CHECKING:
     from .tls import TlsClient
-    from .tls_settings import Session, Settings
+    from .tls_settings import Session, TlsSettings
 
 
 # Watch a new connection for this many seconds, because a proxy without a backend soon closes it.
@@ -248,7 +248,7 @@ class Stream:
             raise blocked(Cause.CLOSED_EARLY, seen, PROXY_HINT)
         self._buffer += data or b""
 
-    def upgrade(self, settings: Settings, host: str) -> Session:
+    def upgrade(self, settings: TlsSettings, host: str) -> Session:
         """Start TLS and describe the session. Data before the handshake causes `protocol`."""
         if self._buffer:
             seen = f"{self.peer} sent {len(self._buffer)} bytes before the TLS handshake"
@@ -268,7 +268,7 @@ class Stream:
         self.session = channel.session()
         return self.session
 
-    def tls_client(self, settings: Settings, host: str) -> TlsClient:
+    def tls_client(self, settings: TlsSettings, host: str) -> TlsClient:
         """Return a TLS client for this peer, without a connection. Raises NotReady (`local`)."""
         from .tls import TlsClient  # noqa: PLC0415 only targets with TLS load ssl
 

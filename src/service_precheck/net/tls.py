@@ -21,7 +21,7 @@ from service_precheck.system.files import NONBLOCKING, file_version
 from .addresses import plain_host
 from .roots import default_roots, is_system_store, system_roots
 from .ssl_internals import ObservedObject, observe
-from .tls_settings import Session, Settings
+from .tls_settings import Session, TlsSettings
 
 # A gate keeps at most this many contexts for later connections.
 MAX_CACHED_CONTEXTS = 4
@@ -63,7 +63,9 @@ class TlsClient:
     `closed-early`, `unsupported`, `protocol` or `local`.
     """
 
-    def __init__(self, settings: Settings, host: str, peer: str, context: ssl.SSLContext) -> None:
+    def __init__(
+        self, settings: TlsSettings, host: str, peer: str, context: ssl.SSLContext
+    ) -> None:
         self._settings = settings
         self._peer = peer
         self._name = settings.server_name or plain_host(host)
@@ -314,7 +316,7 @@ class Contexts:
         # The last entry was used most recently.
         self._cache: dict[object, _CachedContext] = {}
 
-    def get(self, settings: Settings) -> ssl.SSLContext:
+    def get(self, settings: TlsSettings) -> ssl.SSLContext:
         """Return the context for `settings`. Raises NotReady (`local`) if a file is unusable."""
         roots = (settings.ca,) if settings.ca or settings.insecure else system_roots()
         if not os.path.isfile(roots[0]):
@@ -345,7 +347,7 @@ class _CachedContext:
         self.versions: tuple[object, ...] = ()
 
 
-def refuse_pipes(settings: Settings) -> None:
+def refuse_pipes(settings: TlsSettings) -> None:
     """Raise NotReady (`local`) if a file is a pipe, for which OpenSSL might wait forever."""
     for path in (settings.ca, settings.cert, settings.key):
         with suppress(OSError, ValueError):
@@ -354,7 +356,7 @@ def refuse_pipes(settings: Settings) -> None:
                 raise blocked(Cause.LOCAL, f"{path} is a pipe, which can be read only once", hint)
 
 
-def _create_context(settings: Settings) -> ssl.SSLContext:
+def _create_context(settings: TlsSettings) -> ssl.SSLContext:
     try:
         # `create_default_context` would make the verdicts depend on the version of Python.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -397,7 +399,7 @@ def _load_authorities(context: ssl.SSLContext, path: str) -> None:
         raise _unusable(error, [path]) from error
 
 
-def _load_client_certificate(context: ssl.SSLContext, settings: Settings) -> None:
+def _load_client_certificate(context: ssl.SSLContext, settings: TlsSettings) -> None:
     try:
         # Without a password, OpenSSL would ask for one at the terminal and wait.
         context.load_cert_chain(settings.cert, settings.key or None, password="")

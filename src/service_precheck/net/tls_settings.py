@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 
-class Settings(NamedTuple):
+class TlsSettings(NamedTuple):
     """The TLS options of a target, which `security.TLS_OPTIONS` defines.
 
     `ca`, `cert` and `key` are paths. The server must select one of the protocols in `alpn`, unless

@@ -10,7 +10,7 @@ from service_precheck.net.connect import connect as connect_tcp
 from service_precheck.net.connect import connect_unix
 from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.targets.options import proxies
 from service_precheck.targets.options.security import (
     ALPN,
@@ -28,13 +28,13 @@ from service_precheck.targets.options.security import (
 from service_precheck.targets.target import Target
 
 
-def tls_settings(target: Target, alpn: str = "") -> Settings:
+def tls_settings(target: Target, alpn: str = "") -> TlsSettings:
     """Return the TLS settings of a target. `alpn` is the protocol to offer without `#alpn=`."""
     named = target[ALPN]
     offered = named
     if alpn and not named:
         offered = (alpn,)
-    return Settings(
+    return TlsSettings(
         ca=target[CA],
         server_name=target[SERVER_NAME],
         min_days=target[MIN_DAYS],

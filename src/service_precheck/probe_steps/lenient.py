@@ -185,9 +185,9 @@ def _speaks_tls(target: Target, attempt: Attempt) -> bool:
 
 
 def _start_tls(target: Target, connection: Stream) -> None:
-    from service_precheck.net.tls_settings import Settings  # noqa: PLC0415 rarely needed
+    from service_precheck.net.tls_settings import TlsSettings  # noqa: PLC0415 rarely needed
 
-    connection.upgrade(Settings(insecure=True), target.host)
+    connection.upgrade(TlsSettings(insecure=True), target.host)
 
 
 def _uses_tls(target: Target) -> bool:

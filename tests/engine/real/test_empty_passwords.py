@@ -9,7 +9,7 @@ import pytest
 from harness.protocols.postgresql.server import PostgreSQL, works
 from harness.protocols.redis.server import Redis
 from service_precheck.engine import gate
-from service_precheck.engine.state import ExitStatus, Settings
+from service_precheck.engine.state import ExitStatus, GateSettings
 from service_precheck.targets.grammar import parse_all
 from tests.engine.simulated import Record, Simulation
 
@@ -51,5 +51,5 @@ def test_the_gate_restarts(
     """It does so however the empty password has reached the target."""
     monkeypatch.setattr(gate, "RESTART_SECONDS", 0.5)
     root = parse_all([(text.format_map(variables), "")], variables)
-    outcome = gate.Gate(root, Settings(is_restarted=True), Record(Simulation())).run()
+    outcome = gate.Gate(root, GateSettings(is_restarted=True), Record(Simulation())).run()
     assert outcome.status is ExitStatus.RESTART

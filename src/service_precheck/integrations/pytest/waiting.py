@@ -18,7 +18,7 @@ from typing import TextIO
 
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.engine.plan import expanded
-from service_precheck.engine.state import Outcome, Settings, blocking
+from service_precheck.engine.state import GateSettings, Outcome, blocking
 from service_precheck.library import DependencyError, log_notes, wait_for
 from service_precheck.report import words
 from service_precheck.system.files import lock
@@ -88,7 +88,7 @@ def _wait(nodes: dict[str, Node], seconds: float) -> dict[str, str]:
     root = Group(GroupKind.ALL, len(nodes), tuple(nodes.values()))
     log_notes(root)
     try:
-        wait_for(root, Settings(seconds))
+        wait_for(root, GateSettings(seconds))
     except DependencyError as error:
         outcome = error.outcome
     else:

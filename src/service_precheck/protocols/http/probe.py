@@ -20,7 +20,7 @@ from service_precheck.net.failures import amending
 from service_precheck.net.http1 import Location, Response
 from service_precheck.net.location import follow
 from service_precheck.net.stream import Stream
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probe_steps import connections
 from service_precheck.probe_steps.connections import connect_socket, tls_settings, try_tls_files
 from service_precheck.system import clock
@@ -124,8 +124,8 @@ def _start_tls(
         raise NotReady(error.verdict.replace(hint=hint)) from error
 
 
-def _tls_settings(target: Target, trusted: bool) -> Settings:
-    plain = Settings(alpn=("http/1.1",), alpn_optional=True)
+def _tls_settings(target: Target, trusted: bool) -> TlsSettings:
+    plain = TlsSettings(alpn=("http/1.1",), alpn_optional=True)
     if target.scheme.name != "https":
         return plain
     settings = tls_settings(target, "http/1.1")

@@ -9,7 +9,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.net import http1, json
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probe_steps import connections
 from service_precheck.system import clock
 from service_precheck.system.files import MAX_SECRET_BYTES
@@ -65,7 +65,7 @@ def _request(target: Target, attempt: Attempt, authorization: str) -> Token:
             proxy, url.host, url.port, attempt, scheme=url.scheme
         ) as stream:
             if url.scheme == "https":
-                stream.upgrade(Settings(ca=target[TOKEN_CA]), url.host)
+                stream.upgrade(TlsSettings(ca=target[TOKEN_CA]), url.host)
             value, lifetime = _read(http1.request(stream, "POST", url.path, headers, body=body))
     except NotReady as error:
         verdict = error.verdict

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probe_steps.connections import require_tls_version, tls_settings
 from service_precheck.targets.target import Target
 
@@ -40,7 +40,7 @@ _EXTENSIONS = b"\x00\x05\xff\x01\x00\x01\x00"
 
 def start_tls(target: Target, server: Client, *, checked: bool) -> None:
     """Start TLS. With `checked`, also verify the server's certificate. Raises NotReady."""
-    wanted = tls_settings(target) if checked else Settings(insecure=True)
+    wanted = tls_settings(target) if checked else TlsSettings(insecure=True)
     with _ending_with_login(server):
         if not server.greeting.tls:
             raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS")

@@ -15,7 +15,7 @@ from service_precheck.net import unexpected
 from service_precheck.net.fields import Reader
 from service_precheck.net.sql import MAX_ALL_ROWS_BYTES, Row
 from service_precheck.net.stream import Stream
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 
 PROTOCOL, SSL_REQUEST = 196_608, 80_877_103
 # The longest message that the client keeps, and the longest row or notice that it skips, in bytes.
@@ -88,7 +88,7 @@ class Client:
             raise self._other_protocol(reply)
         return reply == b"S"
 
-    def start_tls(self, settings: Settings, host: str) -> None:
+    def start_tls(self, settings: TlsSettings, host: str) -> None:
         """Do the TLS handshake."""
         session = self._stream.upgrade(settings, host)
         self.tls = session.version

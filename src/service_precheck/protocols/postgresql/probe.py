@@ -26,7 +26,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
-from service_precheck.net.tls_settings import Settings
+from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probe_steps import aws, connections
 from service_precheck.probe_steps.migrations.needs import waits_for_migrations
 from service_precheck.system import clock
@@ -100,7 +100,9 @@ def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdi
 def _start_tls(target: Target, spec: Spec, server: Client) -> None:
     if server.offers_tls():
         settings = (
-            connections.tls_settings(target) if spec.tls == "require" else Settings(insecure=True)
+            connections.tls_settings(target)
+            if spec.tls == "require"
+            else TlsSettings(insecure=True)
         )
         server.start_tls(settings, target.host)
         connections.require_tls_version(target, server.peer, server.tls)
