@@ -83,7 +83,9 @@ class Syntax(NamedTuple):
             allows_skipping=allows_skipping,
         )
         self._print_notes(settings_used(request.root))
-        self._print_notes((one.name, note) for one in leaves(request.root) for note in one.notes)
+        self._print_notes(
+            (target.name, note) for target in leaves(request.root) for note in target.notes
+        )
         return request
 
     def expand(self, root: Group, environment: Mapping[str, str], *, optional: bool) -> Group:

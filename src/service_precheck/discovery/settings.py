@@ -31,7 +31,7 @@ class Settings:
 
     def named(self, letters: Iterable[str]) -> list[str]:
         """Return the names that exist in any spelling, such as `DB_HOST` for `dbhost`."""
-        return list(dict.fromkeys(self._names[one] for one in letters if one in self._names))
+        return list(dict.fromkeys(self._names[whole] for whole in letters if whole in self._names))
 
     def starting_with(self, letters: str) -> list[str]:
         """Return the names that start with these letters in any spelling."""

@@ -64,7 +64,7 @@ def cache_connections(config: Mapping[str, Any]) -> list[Connection]:
     # django-redis has the same options as Django, but in capitals.
     options = {key.lower(): value for key, value in options.items()}
     options |= options.get("connection_pool_kwargs", {})
-    urls = [_parts(one) for one in _split(location, r"[;,]\s*(?=\w+://)")]
+    urls = [_parts(text) for text in _split(location, r"[;,]\s*(?=\w+://)")]
     if sentinels := options.get("sentinels"):
         # The URL has the name of the primary in place of a host.
         options["master_name"] = _host(urls[0]).name
@@ -78,7 +78,9 @@ def broker_connections() -> list[Connection]:
     if _celery_setting("TASK_ALWAYS_EAGER") or _celery_setting("ALWAYS_EAGER"):
         return []
     if urls := os.environ.get("CELERY_BROKER_URL") or _celery_setting("BROKER_URL"):
-        return [_broker(_parts(one)) for one in _split(urls, ";") if not one.startswith("memory:")]
+        return [
+            _broker(_parts(text)) for text in _split(urls, ";") if not text.startswith("memory:")
+        ]
     if "celery" in sys.modules:
         raise Unsupported("the project imports Celery, but CELERY_BROKER_URL is not set")
     return []

@@ -27,7 +27,11 @@ def reject_in_connection(connection: Connection, scheme: Scheme) -> None:
     if "&" in connection.database and not password_start(connection.database):
         name, _, value = connection.database.rpartition("&")[2].partition("=")
         parameters.append(Unknown(name, value, may_be_secret=False))
-    found = [(one, option) for one in parameters if (option := _option_for(one, scheme))]
+    found = [
+        (parameter, option)
+        for parameter in parameters
+        if (option := _option_for(parameter, scheme))
+    ]
     if not found:
         return
     options = ""

@@ -32,7 +32,9 @@ def checked(target: Target, template: TargetTemplate, variables: Variables) -> T
             # The messages might repeat a part of a password as a path.
             raise UsageError(UNENCODED)
         own = _errors_of_typed_options(target, template)
-        marked = (one._replace(kind=ErrorKind.OWN_TEXT) if one in own else one for one in errors)
+        marked = (
+            error._replace(kind=ErrorKind.OWN_TEXT) if error in own else error for error in errors
+        )
         raise UsageError(*redacted(marked, (*target.secrets, *in_addresses)))
     with blaming_plugin(target.scheme):
         notes = target.scheme.notes(target) if target.scheme.notes else ()

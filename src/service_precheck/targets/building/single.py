@@ -61,9 +61,13 @@ def read_single(
     except UsageError as error:
         if not template.address.variables:
             raise
-        # A corrected address would show the values.
-        errors = (one if one.option else one._replace(corrected="") for one in error.errors)
-        raise UsageError(*errors) from None
+        raise without_corrected_address(error) from None
+
+
+def without_corrected_address(rejection: UsageError) -> UsageError:
+    """Return the same errors for an address with variables. A correction would show the values."""
+    errors = (error if error.option else error._replace(corrected="") for error in rejection.errors)
+    return UsageError(*errors)
 
 
 def group_of(kind: GroupKind, nodes: Sequence[Node]) -> Group:

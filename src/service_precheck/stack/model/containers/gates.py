@@ -249,8 +249,10 @@ class _Reader:
             return GateCall(options, (), tuple(shown), unknown, ())
         if rejections:
             targets = _valid(known, self._values, in_annotation=in_annotation)
-        partial = [node for one in incomplete for node in self._with_known_hosts(one, unknown)]
-        urls = tuple(url for one in incomplete for url in _hidden_url(one, variables))
+        partial = [
+            node for template in incomplete for node in self._with_known_hosts(template, unknown)
+        ]
+        urls = tuple(url for template in incomplete for url in _hidden_url(template, variables))
         nodes = (*targets, *partial)
         auto = merged(nodes) if any(map(is_auto, nodes)) else None
         targets, partly_known = self._written(targets), self._written(partial)
@@ -336,9 +338,9 @@ class _Reader:
         }
         variables = Variables(self._values | ports | revealed, set(unknown) - revealed.keys())
         has_hidden_url = any("://" in url for url in revealed.values())
-        for one in _readings(template, has_hidden_url=has_hidden_url):
+        for reading in _readings(template, has_hidden_url=has_hidden_url):
             with suppress(UsageError):
-                node = Builder(variables, probed=False).build(one)
+                node = Builder(variables, probed=False).build(reading)
                 return [node] if all(leaf.host for leaf in leaves(node)) else []
         return []
 
@@ -370,9 +372,9 @@ def _whole_variables(text: str) -> list[str]:
     except UsageError:
         return []
     return [
-        one.whole_variable
-        for one in parts
-        if isinstance(one, TargetTemplate) and one.whole_variable
+        part.whole_variable
+        for part in parts
+        if isinstance(part, TargetTemplate) and part.whole_variable
     ]
 
 

@@ -151,7 +151,7 @@ def _outages(lines: list[GateLine], monitor: LiveContainer, stack: Stack) -> lis
 
 def _is_about(line: GateLine, node: Node) -> bool:
     """Hidden variables may change the name of `env(NAME)`, but not its server."""
-    has_server = is_inferred(node) and any(one.where() in line.target for one in leaves(node))
+    has_server = is_inferred(node) and any(target.where() in line.target for target in leaves(node))
     return has_server or line.is_about(node.name)
 
 
