@@ -7,6 +7,7 @@ from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.core.secret_names import is_secret, password_start
 
 from .connection import Connection, Unsupported
+from .formats import url
 from .formats.parts import Parts
 from .kinds import SEVERAL_URLS, Format, Kind, kind_of, precedes_url
 from .services import other
@@ -39,13 +40,12 @@ def read(text: Text, environment: Mapping[str, str]) -> Connection:
 
     Raises UsageError if it is unclear which hosts the string names.
     """
-    if not text.outline.isprintable():
-        raise invalid("a character is not printable", "remove it, or percent-encode it")
+    _check_printable(text)
     kind = kind_of(text.outline)
     if kind.scheme == "nats" and len(urls := text.split(", *(?=nats://)")) > 1:
         from .services import nats  # noqa: PLC0415 rarely needed
 
-        return nats.merged([read(url, environment) for url in urls])
+        return nats.merged([read(part, environment) for part in urls])
     rest = text[len(kind.prefix) :]
     if kind.format in (Format.URL, Format.JDBC, Format.R2DBC) and precedes_url(rest.outline):
         raise UsageError(SEVERAL_URLS)
@@ -54,6 +54,23 @@ def read(text: Text, environment: Mapping[str, str]) -> Connection:
     module = import_module(f".formats.{_FORMATS[kind.format]}", __package__)
     split: Callable[[Text, Kind], Parts] = module.split
     return interpret(split(rest, kind), environment)
+
+
+def split_general_url(text: Text, of_service: Kind) -> Parts:
+    """Return the parts of a URL like `http://` or `tcp://`, for a service that it does not name.
+
+    Raises UsageError as `read` does.
+    """
+    _check_printable(text)
+    rest = text[len(kind_of(text.outline).prefix) :]
+    if precedes_url(rest.outline):
+        raise UsageError(SEVERAL_URLS)
+    return url.split(rest, of_service)
+
+
+def _check_printable(text: Text) -> None:
+    if not text.outline.isprintable():
+        raise invalid("a character is not printable", "remove it, or percent-encode it")
 
 
 def interpret(parts: Parts, environment: Mapping[str, str]) -> Connection:
@@ -89,4 +106,6 @@ def brokers_in(text: Text) -> list[Text]:
         return []
     urls = text[: len(text.outline.rstrip(";"))].split(r"; *(?=\w+://)")
     is_list = len(urls) > 1 or text.outline.endswith(";")
-    return urls if is_list and all(kind_of(url.outline).scheme in _BROKERS for url in urls) else []
+    return (
+        urls if is_list and all(kind_of(part.outline).scheme in _BROKERS for part in urls) else []
+    )

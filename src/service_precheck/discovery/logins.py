@@ -25,7 +25,6 @@ from service_precheck.catalogue.rows import Category
 from service_precheck.connections import reader
 from service_precheck.connections.connection import Connection, Remedy, Unsupported, doubt
 from service_precheck.connections.demands import Demands, Tls
-from service_precheck.connections.formats import url
 from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import Host, read_host
 from service_precheck.connections.kinds import Format, Kind, kind_of
@@ -107,13 +106,12 @@ def _for_hosts(
 def _for_string(text: str, addresses: list[Address], environment: Mapping[str, str]) -> Connection:
     """Return the connection for one URL or connection string. Raises UsageError and Skip."""
     kind = kind_of(text)
-    rest = Text(text)[len(kind.prefix) :]
-    after_login = rest.outline.rpartition("@")[2]
+    after_login = text.removeprefix(kind.prefix).rpartition("@")[2]
     if kind.format is Format.URL and not kind.service and re.search(_ENDPOINT, after_login):
         raise Skip("it is a request, and not the address of a server")
     is_general = kind.scheme in GENERAL_SCHEMES
     if is_general and (of_service := _reader_for(addresses[0])):
-        parts = url.split(rest, of_service)
+        parts = reader.split_general_url(Text(text), of_service)
         return _with_reader(parts, _at(map(read_host, parts.hosts), addresses), environment)
     connection = reader.read(Text(text), environment)
     # In JSON or a list of options, all text before the first URL passes for its scheme.
