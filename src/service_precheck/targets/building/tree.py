@@ -96,9 +96,9 @@ class Builder:
         self, template: TargetTemplate, rejection: UsageError, *, may_skip: bool
     ) -> Target:
         """Return the target that replaces one with an unusable value, or raise its errors."""
-        from . import unusable  # noqa: PLC0415 valid targets do not need it
+        from . import own_errors, unusable  # noqa: PLC0415 valid targets do not need them
 
-        unusable.reject_own_errors(template, rejection, self.variables)
+        own_errors.reject_if_typed(template, rejection, self.variables)
         options = unusable.kept_options(template, self.variables) if self.allows_skipping else ()
         if not self.allows_skipping or not (may_skip or (ON_TIMEOUT.name, "start") in options):
             raise rejection from None
