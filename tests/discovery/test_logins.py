@@ -11,7 +11,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.engine.plan import expanded
 from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Node, leaves, may_start_without
-from service_precheck.targets.target import ON_TIMEOUT, TIMEOUT, Target
+from service_precheck.targets.target import ON_TIMEOUT, TIMEOUT, Check, Target
 
 LOGIN = "DB_USER=app | DB_PASSWORD=pw | DB_NAME=shop"
 PG = f"DB_HOST=db | DB_PORT=5432 | {LOGIN}"
@@ -193,7 +193,9 @@ def test_without_a_login(settings: str) -> None:
     """If no setting has the server's password, both forms check as plain `auto` does."""
     for targets in both(settings):
         assert spelled(targets) == WITHOUT_LOGIN[settings]
-        assert all(target.inference and target.inference.is_lenient for target in targets)
+        assert all(
+            target.inference and target.inference.check is Check.ANSWER for target in targets
+        )
 
 
 @pytest.mark.parametrize(

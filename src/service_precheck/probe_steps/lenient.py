@@ -4,16 +4,25 @@ The guess lacks the application's credentials and certificates, and may even hav
 protocol. So a server that rejects our request counts as ready, unless it would reject any request
 from this address.
 
-A server may also close the connection on a request that it does not understand. So does a proxy
-without a server. Two further steps tell them apart:
+An attempt sends the request of the target's scheme. The peer's `_Reaction` decides what follows:
 
-1. Connect again, and send nothing. A server waits, but a proxy closes this connection, too.
-2. A proxy that ends TLS waits as well, because it looks for its server only after the handshake. So
-   if the peer speaks TLS, start again over TLS.
+| reaction | next step |
+|---|---|
+| `ANSWERED` | The verdict of the scheme's probe counts. |
+| `GREETED_AS_MYSQL` | The server is ready. Later attempts only connect, and end its handshake. |
+| `CLOSED` | Connect again, and send nothing. If the connection stays open, try TLS. |
+| `IGNORED` | Try TLS. |
+
+A server may close the connection on a request that it does not understand. So does a proxy without
+a server. The idle connection tells them apart: a server waits, but a proxy closes this one, too.
+
+A proxy that ends TLS waits as well, because it looks for its server only after the handshake. So
+the step "try TLS" starts a handshake. If the peer replies in TLS, the attempt starts again over it.
 """
 
 import re
 from contextlib import suppress
+from enum import Enum, auto
 
 from service_precheck.core.causes import FIRST_STEPS, TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -50,10 +59,31 @@ _TLS = b"|".join(TLS_RECORDS)
 MAX_ERROR_BYTES = 200
 
 
-class Guess:
-    """What earlier attempts have found out about a guessed target."""
+class Speaks(Enum):
+    """The protocol that a server has shown."""
 
-    is_mysql = False
+    UNKNOWN = auto()
+    # That of the target's scheme. Only `protocol_check` needs to know this.
+    AS_GUESSED = auto()
+    # MySQL blocks a client that keeps sending requests in another protocol.
+    MYSQL = auto()
+
+
+class Peer:
+    """What earlier attempts have found out about the server of a guessed target."""
+
+    speaks = Speaks.UNKNOWN
+
+
+class _Reaction(Enum):
+    """What a peer has done with our request."""
+
+    # This includes a failure to connect, and a reply in another protocol without TLS.
+    ANSWERED = auto()
+    GREETED_AS_MYSQL = auto()
+    CLOSED = auto()
+    # It was silent, replied in TLS, or returned the HTTP status 400.
+    IGNORED = auto()
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -61,6 +91,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     verdict = _look(target, attempt)
     if verdict.ready:
         seen = verdict.seen.removesuffix(f" ({NO_LOGIN})")
+        # A verdict on a proxy already says that the server behind it was not checked.
         return verdict if NO_LOGIN in seen else verdict.replace(seen=f"{seen}; {_UNCHECKED}")
     is_outage = _has_received(attempt, _OUTAGE)
     if verdict.cause in _REJECTIONS and attempt.accepted and not is_outage:
@@ -84,29 +115,47 @@ def with_way_out(target: Target, verdict: Verdict) -> Verdict:
 
 
 def _look(target: Target, attempt: Attempt) -> Verdict:
-    """Return the verdict of the scheme's probe, or of the steps in this module's docstring."""
-    if target.scheme.name in ("tcp", "tls") or attempt.state(Guess).is_mysql:
+    """Return the verdict after the steps in this module's docstring."""
+    peer = attempt.state(Peer)
+    if target.scheme.name in ("tcp", "tls") or peer.speaks is Speaks.MYSQL:
         return _check_port(target, attempt, GREETING_SECONDS)
     began = clock.monotonic()
     verdict = ask(target, attempt)
+    match _reaction(target, attempt, verdict):
+        case _Reaction.ANSWERED:
+            return verdict
+        case _Reaction.GREETED_AS_MYSQL:
+            peer.speaks = Speaks.MYSQL
+            return ready(f"{attempt.accepted[0]} answers in the protocol of MySQL")
+        case _Reaction.CLOSED:
+            # A proxy without a server would close an idle connection after the same time.
+            lifetime = clock.monotonic() - began
+            idle = _check_port(target, attempt, 1.5 * lifetime + SETTLE_SECONDS)
+            return (_try_tls(target, attempt) or idle) if idle.ready else idle
+        case _Reaction.IGNORED:
+            return _try_tls(target, attempt) or verdict
+
+
+def _reaction(target: Target, attempt: Attempt, verdict: Verdict) -> _Reaction:
     if aborted_handshake_hint(target, attempt.greetings):
-        attempt.state(Guess).is_mysql = True
-        return ready(f"{attempt.accepted[0]} answers in the protocol of MySQL")
-    has_reply = any(data and not data.startswith(TLS_RECORDS) for data in attempt.greetings)
-    if verdict.cause is Cause.CLOSED_EARLY and not has_reply and not target.is_set(SRV):
-        # A proxy without a server would close an idle connection after the same time.
-        lifetime = clock.monotonic() - began
-        verdict = _check_port(target, attempt, 1.5 * lifetime + SETTLE_SECONDS)
-        may_expect_tls = verdict.ready
-    elif verdict.cause in (Cause.NO_REPLY, Cause.PROTOCOL):
-        may_expect_tls = not has_reply or _has_received(attempt, _BAD_REQUEST)
-    else:
-        may_expect_tls = False
+        return _Reaction.GREETED_AS_MYSQL
+    has_plain_reply = any(data and not data.startswith(TLS_RECORDS) for data in attempt.greetings)
+    # With an SRV record, the target's own host is not a server to connect to.
+    if verdict.cause is Cause.CLOSED_EARLY and not has_plain_reply and not target.is_set(SRV):
+        return _Reaction.CLOSED
+    may_expect_tls = not has_plain_reply or _has_received(attempt, _BAD_REQUEST)
+    if verdict.cause in (Cause.NO_REPLY, Cause.PROTOCOL) and may_expect_tls:
+        return _Reaction.IGNORED
+    return _Reaction.ANSWERED
+
+
+def _try_tls(target: Target, attempt: Attempt) -> Verdict | None:
+    """Return the verdict over TLS, or None if the peer has no TLS or the attempt has used it."""
     was_over_tls = _uses_tls(target) and _has_received(attempt, _TLS)
-    if may_expect_tls and not was_over_tls and _speaks_tls(target, attempt):
-        attempt.greetings.clear()
-        return _look(over_tls(target), attempt)
-    return verdict
+    if was_over_tls or not _speaks_tls(target, attempt):
+        return None
+    attempt.greetings.clear()
+    return _look(over_tls(target), attempt)
 
 
 def ask(target: Target, attempt: Attempt) -> Verdict:

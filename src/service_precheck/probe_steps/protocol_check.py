@@ -1,14 +1,29 @@
 """Probe a target that discovery has put together from the application's settings.
 
 The user has not written its protocol, its port or its database, so each of them may be wrong. That
-must neither expose the password nor keep a healthy application down:
+must neither expose the password nor keep a healthy application down. An attempt has three steps.
 
-- If only a name or a port suggests the protocol, the server must answer in it before it gets the
-  password. If it answers in another one, or only over TLS, the check of plain `auto` applies.
-- If no setting names a database, the default one need not exist. If none shows where MongoDB has
-  the user, it may be in the application's database, or in `admin`.
-- `auto#login` does not wait for a certificate that it cannot verify, because the application may
-  trust another authority. It sends no password to such a server.
+**1. The protocol.** The clients of Redis and Elasticsearch send the password first. So if only a
+name or a port suggests the protocol, the gate first sends a request without credentials. What the
+server `Speaks` passes from one attempt to the next:
+
+| state | the reply to this request | result | next state |
+|---|---|---|---|
+| `UNKNOWN` | ready, or a demand for credentials | step 2 | `AS_GUESSED` |
+| `UNKNOWN` | another protocol, or TLS | as plain `auto`, with a warning | `UNKNOWN` |
+| `UNKNOWN` | MySQL's greeting | not ready | `MYSQL` |
+| `UNKNOWN` | any other, or a closed port | not ready | `UNKNOWN` |
+| `AS_GUESSED` | (no request) | step 2 | `AS_GUESSED` |
+| `MYSQL` | (no request) | not ready | `MYSQL` |
+
+The second row is "not ready", too, if the settings demand TLS, or an option needs the login.
+
+**2. The login.** If no setting names a database, the default one need not exist. If none shows
+where MongoDB has the user, it may be in the application's database, or in `admin`.
+
+**3. After a failure.** `auto#login` does not wait for a certificate that it cannot verify, because
+the application may trust another authority. It checks such a server without credentials. Any other
+failure gets a hint that fits a target which the user has not written.
 """
 
 import os
@@ -31,9 +46,10 @@ from service_precheck.targets.options.security import (
     cert_key_option,
     wants_tls,
 )
-from service_precheck.targets.target import Inference, Target
+from service_precheck.targets.target import Check, Inference, Target
 
 from . import lenient
+from .lenient import Peer, Speaks
 
 Probe = Callable[[Target, Attempt], Verdict]
 
@@ -53,89 +69,75 @@ _ONE_IS_ENOUGH = (
 _WAY_TO_SERVER = ("attempt-timeout", "cert", "prefix", "proxy", "server-name", "srv", "unix-socket")
 
 
-class _Server:
-    """What earlier attempts have found out about the protocol."""
-
-    has_shown_protocol = False
-    is_mysql = False
-
-
 def probe(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
     """Return the verdict on a target with an `inference`. `log_in` probes a written target."""
     inference = target.inference
     assert inference
-    if inference.is_lenient:
+    if inference.check is Check.ANSWER:
         return _with_place_for_options(target, attempt, lenient.probe(target, attempt))
-    verdict = _check_protocol(target, inference, attempt) if inference.must_show_protocol else None
+    verdict = None
+    if inference.check is Check.PROTOCOL_THEN_LOGIN:
+        verdict = _check_protocol(target, inference, attempt)
     verdict = verdict or _log_in(target, attempt, log_in)
     if verdict.ready:
         return verdict
     if target.found_in and verdict.cause in _CANNOT_VERIFY and not verdict.shortage:
-        way = f"write {_written(target)}#ca=PATH, or #insecure in place of #ca="
-        if verdict.cause is Cause.LOCAL:
-            way = "give the gate access to the file"
-        anonymous = _without_login(target).without(CERT, cert_key_option(target))
-        return _unchecked(lenient.probe(anonymous, attempt), attempt, verdict.seen, way)
-    # MongoDB's own hint is for a URL.
-    if verdict.cause is Cause.AUTH_REFUSED and (not verdict.hint or _is_mongodb_host(target)):
-        names = ", ".join(inference.settings)
-        return verdict.replace(
-            hint=f"check the credentials in {names}, and that the account exists"
-        )
-    if inference.is_assumed and verdict.cause in _OTHER_DATABASE:
-        return verdict.replace(hint=_ONE_IS_ENOUGH)
-    if not attempt.accepted:
-        return lenient.with_way_out(target, verdict)
-    return _with_place_for_options(target, attempt, verdict)
-
-
-def _with_place_for_options(target: Target, attempt: Attempt, verdict: Verdict) -> Verdict:
-    """Return a verdict whose hint shows where its options belong, because `auto` has none."""
-    if not (target.found_in and attempt.accepted):
-        return verdict
-    # `#ignore=` is the one option that belongs to `auto` itself.
-    before_option = r"(?<=add )(?=#(?!ignore=))|(?<=with )(?=#)"
-    place = f"the target {_written(target)}"
-    return verdict.replace(hint=re.sub(before_option, lambda _: place, verdict.hint))
+        return _without_certificate(target, attempt, verdict)
+    return _with_hint(target, inference, attempt, verdict)
 
 
 def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> Verdict | None:
-    """Return None once the server has answered in the target's protocol, or else a verdict."""
-    server = attempt.state(_Server)
-    if server.has_shown_protocol:
+    """Take step 1. Return None if the server may get the credentials, or else the verdict."""
+    peer = attempt.state(Peer)
+    if peer.speaks is Speaks.AS_GUESSED:
         return None
     anonymous = _without_login(target)
-    verdict = _ask(anonymous, attempt)
-    if not (inference.is_demanding or wants_tls(target) or server.is_mysql):
-        reason = f"the server does not answer in plain {target.scheme.name}"
-        way = f"write SCHEME://{target.where()}{LOGIN}, with its protocol and its TLS options"
-        is_silent = verdict.cause is Cause.NO_REPLY and not any(attempt.greetings)
+    reply = _ask(anonymous, attempt)
+    if not (inference.is_demanding or wants_tls(target) or _is_mysql(attempt)):
+        # Any other server that answers is enough, too.
+        is_silent = reply.cause is Cause.NO_REPLY and not any(attempt.greetings)
         if inference.is_assumed and is_silent and _reacts(target, attempt):
-            return _unchecked(ready(verdict.seen), attempt, reason, way)
-        if verdict.cause in _FOREIGN:
+            return _of_other_protocol(target, attempt, ready(reply.seen))
+        if reply.cause in _FOREIGN:
             answer = lenient.probe(anonymous, attempt)
             if not answer.ready:
                 return answer
             # Behind a proxy, the right server may have started between the two connections.
-            verdict = _ask(anonymous, attempt)
-            if verdict.cause in _FOREIGN and not server.is_mysql:
-                return _unchecked(answer, attempt, reason, way)
+            reply = _ask(anonymous, attempt)
+            if reply.cause in _FOREIGN and not _is_mysql(attempt):
+                return _of_other_protocol(target, attempt, answer)
+    if not _shows_protocol(reply, inference):
+        return reply
+    peer.speaks = Speaks.AS_GUESSED
+    return None
+
+
+def _shows_protocol(reply: Verdict, inference: Inference) -> bool:
+    """Return True if only a server of the guessed kind would reply in this way."""
     # An option such as `#index=` may accept a server that is not ready as a whole.
-    may_suffice = inference.is_demanding and verdict.cause is Cause.NOT_READY
-    server.has_shown_protocol = verdict.ready or verdict.cause in _NEEDS_LOGIN or may_suffice
-    return None if server.has_shown_protocol else verdict
+    may_suffice = inference.is_demanding and reply.cause is Cause.NOT_READY
+    return reply.ready or reply.cause in _NEEDS_LOGIN or may_suffice
 
 
 def _ask(anonymous: Target, attempt: Attempt) -> Verdict:
     """Probe without credentials, but only once at MySQL, which blocks clients that repeat this."""
-    server = attempt.state(_Server)
-    if not server.is_mysql:
-        verdict = lenient.ask(anonymous, attempt)
-        server.is_mysql = bool(aborted_handshake_hint(anonymous, attempt.greetings))
-        if not server.is_mysql:
-            return verdict
+    if not _is_mysql(attempt):
+        reply = lenient.ask(anonymous, attempt)
+        if not aborted_handshake_hint(anonymous, attempt.greetings):
+            return reply
+        attempt.state(Peer).speaks = Speaks.MYSQL
         attempt.greetings.clear()
     return Verdict(Cause.PROTOCOL, f"{anonymous.where()} answers in the protocol of MySQL")
+
+
+def _is_mysql(attempt: Attempt) -> bool:
+    return attempt.state(Peer).speaks is Speaks.MYSQL
+
+
+def _of_other_protocol(target: Target, attempt: Attempt, answer: Verdict) -> Verdict:
+    reason = f"the server does not answer in plain {target.scheme.name}"
+    way = f"write SCHEME://{target.where()}{LOGIN}, with its protocol and its TLS options"
+    return _unchecked(answer, attempt, reason, way)
 
 
 def _reacts(target: Target, attempt: Attempt) -> bool:
@@ -154,7 +156,7 @@ def _reacts(target: Target, attempt: Attempt) -> bool:
 
 
 def _log_in(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
-    """Return the verdict of the login, in which a missing default database does not count."""
+    """Take step 2. Return the verdict, in which a missing default database does not count."""
     try:
         return log_in(target, attempt)
     except NotReady as error:
@@ -175,9 +177,45 @@ def _log_in(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
     return ready(f"{attempt.accepted[-1]} accepts the login; no setting names a database")
 
 
+def _without_certificate(target: Target, attempt: Attempt, failure: Verdict) -> Verdict:
+    """Return the verdict of plain `auto` on a server whose certificate the gate cannot verify."""
+    way = f"write {_written(target)}#ca=PATH, or #insecure in place of #ca="
+    if failure.cause is Cause.LOCAL:
+        way = "give the gate access to the file"
+    anonymous = _without_login(target).without(CERT, cert_key_option(target))
+    return _unchecked(lenient.probe(anonymous, attempt), attempt, failure.seen, way)
+
+
+def _with_hint(target: Target, inference: Inference, attempt: Attempt, failure: Verdict) -> Verdict:
+    """Return a failure with a hint about the application's settings."""
+    # MongoDB's own hint is for a URL.
+    if failure.cause is Cause.AUTH_REFUSED and (not failure.hint or _is_mongodb_host(target)):
+        names = ", ".join(inference.settings)
+        hint = f"check the credentials in {names}, and that the account exists"
+        return failure.replace(hint=hint)
+    if inference.is_assumed and failure.cause in _OTHER_DATABASE:
+        return failure.replace(hint=_ONE_IS_ENOUGH)
+    if not attempt.accepted:
+        return lenient.with_way_out(target, failure)
+    return _with_place_for_options(target, attempt, failure)
+
+
+def _with_place_for_options(target: Target, attempt: Attempt, verdict: Verdict) -> Verdict:
+    """Return a verdict whose hint shows where its options belong, because `auto` has none.
+
+    So "add #index=NAME" becomes "add the target env(ES_URL)#index=NAME".
+    """
+    if not (target.found_in and attempt.accepted):
+        return verdict
+    # `#ignore=` is the one option that belongs to `auto` itself.
+    before_option = r"(?<=add )(?=#(?!ignore=))|(?<=with )(?=#)"
+    place = f"the target {_written(target)}"
+    return verdict.replace(hint=re.sub(before_option, lambda _: place, verdict.hint))
+
+
 def _is_mongodb_host(target: Target) -> bool:
     """Return True for `MONGO_HOST`. Unlike a URL, it does not show which database has the user."""
-    is_inferred = bool(target.inference and target.inference.must_show_protocol)
+    is_inferred = bool(target.inference and target.inference.check is Check.PROTOCOL_THEN_LOGIN)
     return is_inferred and target.scheme.name == "mongodb"
 
 

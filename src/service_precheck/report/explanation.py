@@ -29,6 +29,7 @@ from service_precheck.targets.target import (
     ATTEMPT_TIMEOUT,
     INTERVAL,
     AnyOption,
+    Check,
     Target,
     masked_query,
 )
@@ -130,7 +131,7 @@ def _target(target: Target, files: Files) -> Iterator[str]:
     yield _line("parts", ", ".join(_parts(target)))
     if target.inference:
         yield _line("variables", ", ".join(target.inference.settings))
-    if target.inference and target.inference.is_lenient:
+    if target.inference and target.inference.check is Check.ANSWER:
         yield _line("ready proves", "the server answers; the gate sends no credentials")
         yield from _schedule(target)
         return

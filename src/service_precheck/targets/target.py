@@ -6,7 +6,7 @@ shell completion all use that table.
 
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
-from enum import StrEnum
+from enum import Enum, StrEnum, auto
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -381,20 +381,28 @@ class Scheme(NamedTuple):
 MAX_UNMASKED_LENGTH = 5
 
 
+class Check(Enum):
+    """How much the gate checks at a server that discovery has found."""
+
+    # Any answer is enough, as for plain `auto`. The gate sends no credentials.
+    ANSWER = auto()
+    # The server must answer in the scheme's protocol before it gets the credentials.
+    PROTOCOL_THEN_LOGIN = auto()
+    # The probe runs as for a target that the user has written.
+    LOGIN = auto()
+
+
 class Inference(NamedTuple):
     """How to probe a target that discovery has put together from the application's settings.
 
     settings: the names of the settings that it has used. The first one has the address.
-    is_lenient: True if any answer is enough, as for plain `auto`.
     is_assumed: True if the server may be PostgreSQL or MySQL, and this target is one of the two.
-    must_show_protocol: True if the server must answer in the scheme's protocol before any login.
     is_demanding: True if the user's options ask for more than an answer.
     """
 
     settings: tuple[str, ...] = ()
-    is_lenient: bool = False
+    check: Check = Check.LOGIN
     is_assumed: bool = False
-    must_show_protocol: bool = False
     is_demanding: bool = False
 
 
@@ -492,7 +500,8 @@ class Target(Immutable):
     def attempt_seconds(self) -> float:
         """The timeout of one attempt."""
         inference = self.inference or Inference()
-        second_try = SECOND_TRY_SECONDS if inference.is_lenient or inference.is_assumed else 0.0
+        may_be_other_protocol = inference.check is Check.ANSWER or inference.is_assumed
+        second_try = SECOND_TRY_SECONDS if may_be_other_protocol else 0.0
         return self[ATTEMPT_TIMEOUT] or self.scheme.attempt_timeout + second_try
 
     @property

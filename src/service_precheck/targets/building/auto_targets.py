@@ -144,11 +144,11 @@ def _finished(node: Node, guess: Guess, auto: Target, has_timeout: bool) -> Node
 def _with_login(server: Server, settings: Settings, environment: Mapping[str, str]) -> Node:
     """Return the targets that log in to a server. A problem with a value only prevents that."""
     builder = Builder(Variables(settings.exact), probed=True)
-    check = partial(builder.checked, template=TargetTemplate("", Phrase(), ()))
+    validate = partial(builder.checked, template=TargetTemplate("", Phrase(), ()))
     is_variable = server.setting in environment
     try:
         return login_targets.for_server(
-            server, (), builder.variables, check, is_variable=is_variable
+            server, (), builder.variables, validate, is_variable=is_variable
         )
     except UsageError as error:
         return login_targets.withholding(

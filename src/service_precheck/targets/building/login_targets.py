@@ -1,27 +1,33 @@
 """Build the targets for a server whose connection `discovery` has put together.
 
-A whole `env(NAME)` and `auto#login` both end here. The settings and the options decide how much the
-gate checks:
+A whole `env(NAME)` and `auto#login` both end in `for_server`. It first decides what the gate does
+with the password, and then builds the targets for this decision:
 
-| the settings | without options that ask for more | with such options |
+| the settings | if no option asks for more than an answer | with an option like `#role=` |
 |---|---|---|
-| have a login | it logs in | it logs in |
-| have none | as plain `auto`; a driver's string, as it is written | as a written target |
-| leave a doubt about the password | as plain `auto`, with a warning | an error |
+| have a login | `LogIn` | `LogIn` |
+| have a driver's string without one | `LogIn` | `LogIn` |
+| have hosts without one | `CheckAnswer`, unless an option like `#user=` is there | `LogIn` |
+| leave a doubt about the password | `Withhold` | `Reject` |
+
+`LogIn` builds the same targets as if the user had written the connection. If that has no password,
+neither have they. The user's options outrank the settings, and one of them may settle a doubt. So
+each warning and error shows the option to add.
 
 The functions raise UsageError.
 """
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from enum import Enum, auto
+from typing import NamedTuple
 
 from service_precheck.catalogue.lookup import service_named
 from service_precheck.connections.connection import Connection, Failover, Remedy, Unsupported, doubt
 from service_precheck.connections.demands import Tls
 from service_precheck.core.errors import UsageError
 from service_precheck.core.secrets import NO_PASSWORD
-from service_precheck.discovery import logins
-from service_precheck.discovery.logins import Server
+from service_precheck.discovery.logins import Server, has_login
 from service_precheck.discovery.named import server_named
 from service_precheck.discovery.search import connection_to
 from service_precheck.discovery.servers import USUAL_DATABASES
@@ -40,23 +46,21 @@ from service_precheck.targets.options.security import (
     TOKEN_FILE,
     USER,
 )
-from service_precheck.targets.target import COMMON, Form, Given, Inference, Target
+from service_precheck.targets.target import COMMON, Check, Form, Given, Inference, Target
 from service_precheck.targets.templates.template import OptionTemplate, TargetTemplate
 
 from .connections import doubt_about, names_password, targets_for
-from .single import for_connection, group_of, read_single, written_for
+from .single import for_connection, group_of, read_single, without_corrected_address, written_for
 from .variables import Variables
 
 # Lets the schemes check their targets.
-Check = Callable[[Node], Node]
+Validate = Callable[[Node], Node]
 
 _COMMON = {option.name for option in COMMON}
-# These options only describe the connection. All others ask for more than an answer.
 _OF_CONNECTION = {
-    *_COMMON,
-    *(option.name for option in (DATABASE, TLS, CA, SERVER_NAME, INSECURE, *CREDENTIAL_OPTIONS)),
+    option.name for option in (DATABASE, TLS, CA, SERVER_NAME, INSECURE, *CREDENTIAL_OPTIONS)
 }
-_DATABASES = {service.name for service in USUAL_DATABASES}
+_TOKEN_OPTIONS = (TOKEN_FILE.name, "api-key-file")
 # The options that settle a doubt.
 _REMEDIES = {
     Remedy.USER: "#user=NAME",
@@ -72,28 +76,68 @@ _REMEDIES = {
 }
 
 
+class Request(Enum):
+    """What the user's options ask for."""
+
+    # There are only options that every target has, such as `#timeout=`.
+    NOTHING = auto()
+    # Options such as `#user=` and `#ca=` only describe the connection.
+    CONNECTION = auto()
+    # Options such as `#role=` and `#table=` ask for more than an answer.
+    MORE = auto()
+
+
+class LogIn(NamedTuple):
+    """Require all that the settings and the options do."""
+
+
+class CheckAnswer(NamedTuple):
+    """Check the server as plain `auto` does."""
+
+
+class Withhold(NamedTuple):
+    """Check the server as plain `auto` does, and warn that it gets no password."""
+
+    reason: Unsupported
+
+
+class Reject(NamedTuple):
+    """Exit with an error, because an option needs the login."""
+
+    reason: Unsupported
+
+
+class _Alternative(NamedTuple):
+    """One connection to a server. `written` has its scheme, and the user's options."""
+
+    connection: Connection
+    written: Target
+
+
 def for_variable(
-    template: TargetTemplate, variables: Variables, environment: Mapping[str, str], check: Check
+    template: TargetTemplate,
+    variables: Variables,
+    environment: Mapping[str, str],
+    validate: Validate,
 ) -> Node | None:
     """Return the targets for `env(NAME)`, or None if NAME is only an address like any other."""
-    name = template.whole_variable
+    name, options = template.whole_variable, template.options
     if name in variables.unknown or variables.problems(template.variables):
         return None
     server = server_named(variables.values, name, environment)
     if server is None:
         return None
-    fitting = [one for one in server.connections if _takes(one, template.options, variables)]
+    # An option such as `#galera` chooses among the services that may be there.
+    fitting = [found for found in server.connections if _takes(found, options, variables)]
     if not fitting:
         with suppress(UsageError):
             # The options may be those of HTTP, of a port or of a name.
-            return check(read_single(template, variables, environment))
+            return validate(read_single(template, variables, environment))
+    server = server._replace(connections=fitting or server.connections[:1])
     try:
-        server = server._replace(connections=fitting or server.connections[:1])
-        return for_server(server, template.options, variables, check)
+        return for_server(server, options, variables, validate)
     except UsageError as error:
-        # A corrected address would show the values.
-        errors = (one if one.option else one._replace(corrected="") for one in error.errors)
-        raise UsageError(*errors) from None
+        raise without_corrected_address(error) from None
 
 
 def _takes(connection: Connection, options: Sequence[OptionTemplate], variables: Variables) -> bool:
@@ -109,100 +153,144 @@ def for_server(
     server: Server,
     options: Sequence[OptionTemplate],
     variables: Variables,
-    check: Check,
+    validate: Validate,
     *,
     is_variable: bool = True,
 ) -> Node:
     """Return a target, or a group of alternatives. `is_variable` is False for a file's setting."""
-    names = {option.name for option in options}
-    is_demanding = not names <= _OF_CONNECTION
-    has_login = any(map(logins.has_login, server.connections))
-    nodes, errors = [], []
-    for connection in server.connections:
-        written = written_for(connection, options, variables)
-        common = tuple(pair for pair in written.given if pair[0] in _COMMON)
-        if names <= _COMMON and connection.is_inferred and not has_login:
-            return without_login(server.addresses, common, connection.sources.address)
-        if reason := doubt_about(connection, written) or _lacks_tls(connection, written):
-            if is_demanding:
-                advice = f"to log in, {_way_to_log_in(server, reason, is_variable=is_variable)}"
-                raise UsageError(reason.error._replace(correction=advice))
+    request = _request_in(options)
+    alternatives = [
+        _Alternative(connection, written_for(connection, options, variables))
+        for connection in server.connections
+    ]
+    common = tuple(pair for pair in alternatives[0].written.given if pair[0] in _COMMON)
+    match _decide(alternatives, request):
+        case LogIn():
+            return _logging_in(server, alternatives, request, validate)
+        case CheckAnswer():
+            return without_login(server.addresses, common, server.connections[0].sources.address)
+        case Withhold(reason):
             return withholding(server, reason, common, is_variable=is_variable)
-        inference = Inference(
-            is_assumed=len({one.scheme for one in server.connections} & _DATABASES) > 1,
-            must_show_protocol=_must_show_protocol(connection, server),
-            is_demanding=is_demanding,
-        )
-        try:
-            nodes.append(check(_strict(connection, written, inference)))
-        except UsageError as error:
-            # `#table=orders` suits PostgreSQL, even if MySQL would need a database.
-            errors.append(error)
-    if errors and not (nodes and any(address.is_assumed for address in server.addresses)):
-        raise errors[0]
-    return _any_of(nodes)
+        case Reject(reason):
+            advice = _way_to_log_in(server, reason, is_variable=is_variable)
+            raise UsageError(reason.error._replace(correction=advice))
 
 
-def _strict(connection: Connection, written: Target, inference: Inference) -> Node:
-    """Return the targets that require all that the connection and the options do."""
-    connection = _outranked(connection, written, is_demanding=inference.is_demanding)
-    if connection.is_inferred:
-        is_cluster = written.scheme.form is Form.HOSTS
-        connection = connection._replace(failover=Failover.CLUSTER if is_cluster else Failover.ANY)
-    inference = inference._replace(settings=tuple(map(shown, connection.sources.names)))
-    node = targets_for(connection, written)
-
-    def finished(target: Target) -> Target:
-        if target.password and target.has(USER):
-            # The output shows the user beside the masked password.
-            target = target.replace(user=target[USER]).without(USER)
-        return target.replace(inference=inference)
-
-    return map_leaves(node, finished)
+def _request_in(options: Sequence[OptionTemplate]) -> Request:
+    names = {option.name for option in options} - _COMMON
+    if not names:
+        return Request.NOTHING
+    return Request.CONNECTION if names <= _OF_CONNECTION else Request.MORE
 
 
-def _outranked(connection: Connection, written: Target, *, is_demanding: bool) -> Connection:
-    """Return a connection without the fields that the options replace, or that are of no use."""
-    sources = connection.sources
-    has_token = written.has(TOKEN_FILE) or "api-key-file" in dict(written.given)
-    # Without its password, a user from another setting could only fail to log in.
-    is_alone = sources.user and not (sources.password or names_password(written) or is_demanding)
-    is_other_user = written.has(USER) and connection.user not in ("", written[USER])
-    if has_token or names_password(written) or is_other_user:
-        connection = connection._replace(password=NO_PASSWORD, password_file="")
-        sources = sources._replace(password="")
-    if has_token or is_alone or written.has(USER):
-        connection, sources = connection._replace(user=""), sources._replace(user="")
-    if written.has(DATABASE):
-        sources = sources._replace(database="")
-    return connection._replace(sources=sources)
+def _decide(
+    alternatives: list[_Alternative], request: Request
+) -> LogIn | CheckAnswer | Withhold | Reject:
+    """Return the decision from the table in the module's docstring."""
+    connections = [alternative.connection for alternative in alternatives]
+    is_inferred = any(connection.is_inferred for connection in connections)
+    if request is Request.NOTHING and is_inferred and not any(map(has_login, connections)):
+        return CheckAnswer()
+    for connection, written in alternatives:
+        if reason := doubt_about(connection, written) or _lacks_tls(connection, written):
+            return Reject(reason) if request is Request.MORE else Withhold(reason)
+    return LogIn()
 
 
 def _lacks_tls(connection: Connection, written: Target) -> Unsupported | None:
     """Return a doubt if separate settings demand TLS, which the scheme leaves to its driver."""
     is_demanded = connection.demands.tls >= Tls.ENCRYPTED and connection.sources.tls
-    if is_demanded and logins.has_login(connection) and not written.scheme.has(INSECURE):
+    if is_demanded and has_login(connection) and not written.scheme.has(INSECURE):
         return doubt(f"the gate cannot apply {shown(connection.sources.tls[0])} to this server")
     return None
 
 
-def _must_show_protocol(connection: Connection, server: Server) -> bool:
-    """Return True if the server must first answer a probe without credentials."""
+def _logging_in(
+    server: Server, alternatives: list[_Alternative], request: Request, validate: Validate
+) -> Node:
+    """Return the targets for `LogIn`."""
+    schemes = {connection.scheme for connection in server.connections}
+    is_assumed = schemes >= {service.name for service in USUAL_DATABASES}
+    nodes, errors = [], []
+    for found, written in alternatives:
+        connection = _outranked(found, written, request)
+        inference = Inference(
+            tuple(map(shown, connection.sources.names)),
+            _check_for(found, server),
+            is_assumed=is_assumed,
+            is_demanding=request is Request.MORE,
+        )
+        try:
+            nodes.append(validate(_targets(connection, written, inference)))
+        except UsageError as error:
+            errors.append(error)
+    # If the kind of database is unknown, one kind is enough. `#table=orders` suits PostgreSQL, even
+    # if MySQL would need a database.
+    is_one_enough = any(address.is_assumed for address in server.addresses)
+    if errors and not (nodes and is_one_enough):
+        raise errors[0]
+    return _any_of(nodes)
+
+
+def _outranked(connection: Connection, written: Target, request: Request) -> Connection:
+    """Return a connection without the fields that the options replace, or that are of no use."""
+    sources = connection.sources
+    has_token = any(name in _TOKEN_OPTIONS for name, _ in written.given)
+    is_other_user = written.has(USER) and connection.user not in ("", written[USER])
+    keeps_password = not (has_token or names_password(written) or is_other_user)
+    # Without a password, a user from another setting could only fail to log in.
+    tries_login = sources.password or names_password(written) or request is Request.MORE
+    keeps_user = not (has_token or written.has(USER)) and (tries_login or not sources.user)
+    return connection._replace(
+        user=connection.user if keeps_user else "",
+        password=connection.password if keeps_password else NO_PASSWORD,
+        password_file=connection.password_file if keeps_password else "",
+        failover=_failover(connection, written),
+        sources=sources._replace(
+            user=sources.user if keeps_user else "",
+            password=sources.password if keeps_password else "",
+            database="" if written.has(DATABASE) else sources.database,
+        ),
+    )
+
+
+def _failover(connection: Connection, written: Target) -> Failover:
+    """Return which hosts a client needs. Without a driver's string, only the scheme shows that."""
+    if not connection.is_inferred:
+        return connection.failover
+    return Failover.CLUSTER if written.scheme.form is Form.HOSTS else Failover.ANY
+
+
+def _check_for(connection: Connection, server: Server) -> Check:
+    """Return whether the server must first answer a probe without credentials."""
     service = service_named(connection.scheme)
     if not connection.is_inferred or service is None or service.handshake_limit:
         # MySQL greets its clients, and would count that probe as a failed login.
-        return False
+        return Check.LOGIN
     # PostgreSQL asks for the password. But it cannot be probed for ever at a port of MySQL.
-    shares_port = [one.hosts for one in server.connections].count(connection.hosts) > 1
-    return shares_port or not service.negotiates_tls
+    shares_port = [other.hosts for other in server.connections].count(connection.hosts) > 1
+    return Check.LOGIN if service.negotiates_tls and not shares_port else Check.PROTOCOL_THEN_LOGIN
+
+
+def _targets(connection: Connection, written: Target, inference: Inference) -> Node:
+    def finished(target: Target) -> Target:
+        if target.password and target.has(USER):
+            # The output shows the user beside the masked password.
+            return target.without(USER).replace(user=target[USER], inference=inference)
+        return target.replace(inference=inference)
+
+    return map_leaves(targets_for(connection, written), finished)
 
 
 def without_login(addresses: list[Address], given: Given = (), names: tuple[str, ...] = ()) -> Node:
     """Return the targets of plain `auto` for some alternatives, which the settings `names` have."""
-    inference = Inference(tuple(map(shown, names)), is_lenient=True)
-    nodes = (for_connection(connection_to(address), (), Variables({})) for address in addresses)
-    targets = (target for node in nodes for target in leaves(node))
-    return _any_of([one.replace(given=one.given + given, inference=inference) for one in targets])
+    inference = Inference(tuple(map(shown, names)), Check.ANSWER)
+    targets = [
+        target.replace(given=target.given + given, inference=inference)
+        for address in addresses
+        for target in leaves(for_connection(connection_to(address), (), Variables({})))
+    ]
+    return _any_of(targets)
 
 
 def withholding(
@@ -210,20 +298,21 @@ def withholding(
 ) -> Node:
     """Return the targets of plain `auto` for a server, with one warning that explains the doubt."""
     advice = _way_to_log_in(server, reason, is_variable=is_variable)
-    note = f"the gate does not log in, because {reason.error.problem}; to log in, {advice}"
+    note = f"the gate does not log in, because {reason.error.problem}; {advice}"
     node = without_login(server.addresses, given, server.connections[0].sources.address)
     first = next(leaves(node))
-    return map_leaves(node, lambda one: one.replace(notes=(note,)) if one is first else one)
+    noted = first.replace(notes=(note,))
+    return map_leaves(node, lambda target: noted if target is first else target)
 
 
 def _way_to_log_in(server: Server, reason: Unsupported, *, is_variable: bool) -> str:
     """Return the advice to write a target that leaves no doubt."""
-    connection = server.connections[0]
     if is_variable and reason.unless:
-        return f"write env({shown(server.setting)}){_REMEDIES[reason.unless]}"
-    place = host_port(server.addresses[0].host, server.addresses[0].port or 0)
+        return f"to log in, write env({shown(server.setting)}){_REMEDIES[reason.unless]}"
+    connection, address = server.connections[0], server.addresses[0]
     path = "/DATABASE" if connection.database else ""
-    return f"write {connection.scheme}://{place}{path}{LOGIN}, with the TLS options that it needs"
+    target = f"{connection.scheme}://{host_port(address.host, address.port or 0)}{path}{LOGIN}"
+    return f"to log in, write {target}, with the TLS options that it needs"
 
 
 def _any_of(nodes: Sequence[Node]) -> Node:

@@ -85,8 +85,10 @@ class Builder:
             if template.whole_variable:
                 from . import login_targets  # noqa: PLC0415 other targets do not need discovery
 
-                check = partial(self.checked, template=template)
-                if node := login_targets.for_variable(template, self.variables, environment, check):
+                validate = partial(self.checked, template=template)
+                if node := login_targets.for_variable(
+                    template, self.variables, environment, validate
+                ):
                     return node
             return self.checked(read_single(template, self.variables, environment), template)
         except UsageError as error:
