@@ -98,14 +98,14 @@ LOGINS = {
     f"{PG} | DB_SSLMODE=require | DB_SSLROOTCERT=/ca": f"{SHOP}#tls=require#ca=/ca#verify-ca",
     f"{PG} | DB_SSL=1 | DB_SSL_REJECT_UNAUTHORIZED=false": f"{SHOP}#insecure",
     f"{PG} | DB_SSL=false | DB_SSL_CA=/ca | DB_SSL_CIPHER=x": SHOP,
-    f"{PG} | DB_SSL=false | DB_SSLMODE=verify-full | DB_SSL_VERIFY=false": f"{SHOP}#tls=require",
+    f"{PG} | DB_SSLMODE=verify-full | DB_SSL_VERIFY=false": f"{SHOP}#tls=require",
     f"{PG} | DB_ENCRYPTION_KEY=x | DB_ACCESS_LOG=1 | DBT_SSL=1 | DB_A_HOST=a | DB_A_SSL=1": SHOP,
     f"DB_READ_HOST=db | {PG} | DB_SSL=true": f"{SHOP}#tls=require",
     f"DB_URL={SHOP}?sslmode=verify-full | DB_SSL=false": f"{SHOP}#tls=require",
     f"DB_URL={SHOP}?sslmode=verify-full&sslrootcert=/own | DB_SSL_CA=/other":
         f"{SHOP}#tls=require#ca=/own",
     f"DB_URL={SHOP}?sslmode=disable | DB_SSL=true": f"{SHOP}#tls=require",
-    f"{PG} | DB_URL={SHOP}?sslmode=verify-full": f"{SHOP}#tls=require",
+    f"DB_URL={SHOP}?sslmode=verify-full | {PG}": f"{SHOP}#tls=require",
     "REDIS_HOST=kv | REDIS_PASSWORD=pw | REDIS_TLS_DISABLED=false": "rediss://:pw@kv:6379/",
     "REDIS_URL=redis://:pw@kv | REDIS_USE_TLS=yes | REDIS_TLS_CERT=/c | REDIS_TLS_KEY=/k":
         "rediss://:pw@kv:6379/#cert=/c#cert-key=/k",
@@ -117,10 +117,15 @@ LOGINS = {
     "ES_URL=https://app:pw@a:1 | ES_VERIFY_CERTS=true": "elasticsearch://app:pw@a:1/#tls",
     "ES_URL=http://app:pw@a:1 | ES_CA_CERT=/ca": "elasticsearch://app:pw@a:1/",
     "ES_HOST=a | ES_USER=app | ES_PASSWORD=pw | ES_PORT=443": "elasticsearch://app:pw@a:443/#tls",
-    "ES_HOST=a | ES_USER=app | ES_PASSWORD=pw | ES_URL=https://a:9200":
+    "ES_URL=https://a:9200 | ES_HOST=a | ES_USER=app | ES_PASSWORD=pw":
         "elasticsearch://app:pw@a:9200/#tls",
     f"{PG} | DB_OPTIONS={{'sslmode': 'verify-full'}}": f"{SHOP}#tls=require",
-    f"{PG} | DB_PARAMS=sslMode=REQUIRED&verifyServerCertificate=true": f"{SHOP}#tls=require",
+    f"DB_HOST=db:3306 | {LOGIN} | DB_PARAMS=sslMode=REQUIRED&verifyServerCertificate=true":
+        "mysql://app:pw@db:3306/shop#tls=require",
+    f"DB_HOST=db | {LOGIN} | DB_OPTIONS=sslmode=verify-full&sslrootcert=/ca":
+        f"{SHOP}#tls=require#ca=/ca mysql://app:pw@db:3306/shop#tls=require#ca=/ca",
+    "AMQP_URL=amqps://mq | AMQP_HOST=mq | AMQP_USER=app | AMQP_PASSWORD=pw":
+        "amqps://app:pw@mq:5671/",
     f"DB_HOST=db | {LOGIN} | PGSSLMODE=verify-full":
         f"{SHOP}#tls=require mysql://app:pw@db:3306/shop#tls=require",
     "NATS_URL=nats://app:pw@bus | NATS_TLS=true": "nats://app:pw@bus:4222/#tls",
@@ -143,7 +148,7 @@ DOUBTS = {
     f"{PG} | DB_CHANNEL_BINDING=require": ("the TLS setting DB_CHANNEL_BINDING", ""),
     f"SHOP_DSN={SHOP} | SHOP_SSL_TRUSTSTORE=/a.jks": ("the TLS setting SHOP_SSL_TRUSTSTORE", ""),
     "REDIS_HOST=kv | REDIS_PASSWORD=vault:secret/data/shop#redis": ("placeholder", ""),
-    f"{PG} | DB_SSL=maybe": ("the TLS setting DB_SSL", "env(DB_HOST)#ca=PATH"),
+    f"{PG} | DB_SSL=maybe": ("the TLS setting DB_SSL", "env(DB_HOST)#tls=require "),
     f"{PG} | DB_SSL_TRUSTSTORE=/a.jks": ("the TLS setting DB_SSL_TRUSTSTORE", ""),
     f"{PG} | DB_SSL_CA=-----BEGIN CERTIFICATE-----": ("the TLS setting DB_SSL_CA", ""),
     f"{PG} | DB_SSL_CERT=/ca": ("the TLS setting DB_SSL_CERT", ""),

@@ -18,7 +18,7 @@ from service_precheck.targets.groups import leaves
 from service_precheck.targets.options.security import CA, INSECURE, VERIFY_CA, wants_tls
 from service_precheck.targets.target import Target
 
-pytestmark = [pytest.mark.slow, pytest.mark.xfail(reason="the rules are not built yet")]
+pytestmark = pytest.mark.slow
 
 
 class Kind(NamedTuple):

@@ -83,6 +83,23 @@ class Demands(NamedTuple):
     key_retrieval: bool = True
     is_inherited: bool = False
 
+    def meets(self, other: "Demands") -> bool:
+        """Return True if these demands protect a password at least as well as the other ones."""
+        # Without a CA file, the check of the chain includes the name.
+        own_tls, other_tls = (
+            Tls.VERIFIED if demands.tls is Tls.VERIFIED_CA and not demands.ca else demands.tls
+            for demands in (self, other)
+        )
+        own_methods = set(self.login_methods or ("any",))
+        return (
+            (other_tls < Tls.ENCRYPTED or own_tls >= other_tls)
+            and (other_tls < Tls.VERIFIED_CA or other.ca in ("", self.ca))
+            and (self.tls_1_3 or not other.tls_1_3)
+            and (self.channel_binding or not other.channel_binding)
+            and (other.key_retrieval or not self.key_retrieval)
+            and (not other.login_methods or own_methods.issubset(other.login_methods))
+        )
+
     def with_more(self, more: "Demands") -> "Demands":
         """Return these demands with the stricter mode of TLS, and with the files that they lack."""
         return self._replace(

@@ -5,6 +5,8 @@
 | `search` | the servers for `auto`, with their evidence, and the skipped settings |
 | `choices` | which logins `auto#login` uses for one of these servers |
 | `named` | which server `env(NAME)` means |
+| `tls_doubts` | when other settings may protect a password better than a connection does |
+| `unassigned` | which settings may demand TLS, although they have another prefix |
 | `logins` | the whole connection to which a setting belongs |
 | `partners` | which settings supply its user, password and database, and when that is unclear |
 | `tls` | what separate settings such as `DB_SSLMODE` demand |

@@ -4,34 +4,35 @@ from collections.abc import Iterator
 from contextlib import suppress
 
 from service_precheck.connections.connection import Connection, Remedy, Unsupported, doubt
-from service_precheck.connections.demands import Tls, may_demand
+from service_precheck.connections.demands import Tls
 from service_precheck.connections.hosts import Host
 from service_precheck.core.errors import UsageError
 from service_precheck.net.addresses import one_spelling
 
 from .keys import key_named
-from .logins import Server, has_login, server_in
+from .logins import Server, has_login
 from .prefixes import prefixes_of
 from .search import Guess
 from .servers import ServerIndex
 from .settings import shown
+from .tls_doubts import MAX_SETTINGS_FOR_HOST, Mention, Servers
 from .values import Skip
 
 # If more settings name one server, the others do not count for its login.
 MAX_SETTINGS = 20
 
 
-def logins_for(index: ServerIndex, guess: Guess) -> list[tuple[Guess, Server]]:
+def logins_for(known: Servers, guess: Guess) -> list[tuple[Guess, Server]]:
     """Return the logins to a server that `auto` has found: none, or one for each database.
 
     Each comes with its share of the guess's settings.
     """
-    servers = _logins(index, guess)
+    servers = _logins(known, guess)
     if not servers:
         return []
     doubts = tuple(_conflicts([server.connections[0] for server in servers]))
-    best, *others = sorted(_preferring_strings(servers), key=_strictness, reverse=True)
-    if _borrows_password(best.connections[0]) and _has_others(index, guess):
+    best, *others = sorted(_preferring_strings(servers), key=_rank, reverse=True)
+    if _borrows_password(best.connections[0]) and _has_others(known.index, guess):
         doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
     if doubts:
         doubtful = [
@@ -51,15 +52,39 @@ def logins_for(index: ServerIndex, guess: Guess) -> list[tuple[Guess, Server]]:
     return [(guess._replace(settings=rest), best), *shares]
 
 
-def _logins(index: ServerIndex, guess: Guess) -> list[Server]:
+def parts_of(known: Servers, url: str, user: str, *, has_password: bool) -> Iterator[str]:
+    """Yield the host variables that add nothing to a login with the string in the setting `url`.
+
+    Many charts set `DB_HOST` only to build `DATABASE_URL` from it.
+    """
+    strings = [mention for mention in known.mentions_in(url) if not mention.is_host_variable]
+    for name in known.near(strings)[:MAX_SETTINGS_FOR_HOST]:
+        for host in known.mentions_in(name):
+            is_same_user = host.connection.user in ("", user)
+            has_further_login = has_login(host.connection) and not has_password
+            is_part = host.is_host_variable and any(_is_at(host, string) for string in strings)
+            if is_part and is_same_user and not has_further_login:
+                yield name
+
+
+def _is_at(host: Mention, string: Mention) -> bool:
+    """Return True for `db` and `db.shop.svc`, but not for two domains or two ports."""
+    return any(
+        port == other_port and (f"{other}.".startswith(f"{name}.") or name.startswith(f"{other}."))
+        for name, port in host.places
+        for other, other_port in string.places
+    )
+
+
+def _logins(known: Servers, guess: Guess) -> list[Server]:
     """Return a server for each setting of a guess that has a login."""
     servers = []
     for name in guess.settings[:MAX_SETTINGS]:
         with suppress(Skip, UsageError):
-            server = server_in(index, key_named(name), index.settings.exact)
+            server = known.server_in(key_named(name))
             at_guess = (_at(guess, connection) for connection in server.connections)
             if connections := [found for found in at_guess if found.hosts and has_login(found)]:
-                servers.append(Server(name, guess.addresses, connections))
+                servers.append(server._replace(addresses=guess.addresses, connections=connections))
     return servers
 
 
@@ -106,12 +131,11 @@ def _is_complete(server: Server) -> bool:
     return remedies.isdisjoint((Remedy.USER, Remedy.PASSWORD))
 
 
-def _strictness(server: Server) -> tuple[bool, bool, Tls, bool]:
-    """Return a rank for the logins to one server. The strictest complete one has the highest."""
+def _rank(server: Server) -> tuple[bool, bool, bool, Tls, bool]:
+    """Return a rank for the logins to one server. One without a doubt meets the demands of all."""
     first = server.connections[0]
-    has_unknown_demand = any(may_demand(name, value) for name, value, _ in first.unknown)
-    may_demand_more = bool(first.unsupported) or has_unknown_demand
-    return _is_complete(server), may_demand_more, first.demands.tls, bool(first.database)
+    is_complete, has_database = _is_complete(server), bool(first.database)
+    return is_complete, not server.tls_doubt, not first.unsupported, first.demands.tls, has_database
 
 
 def _conflicts(connections: list[Connection]) -> Iterator[Unsupported]:

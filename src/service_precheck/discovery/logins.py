@@ -53,11 +53,17 @@ _LONGER_VALUE = "the value contains more than this string"
 
 
 class Server(NamedTuple):
-    """The addresses in a setting, and the connections to them, of which one must work."""
+    """The addresses in a setting, and the connections to them, of which one must work.
+
+    names_its_mode: True if the value itself chooses a mode of TLS, as `?sslmode=disable` does.
+    tls_doubt: the reason from `tls_doubts.py` why the server must get no password, or "".
+    """
 
     setting: str
     addresses: list[Address]
     connections: list[Connection]
+    names_its_mode: bool = False
+    tls_doubt: str = ""
 
 
 def has_login(connection: Connection) -> bool:
@@ -75,12 +81,18 @@ def server_in(index: ServerIndex, key: Key, environment: Mapping[str, str]) -> S
         raise Skip("one login cannot be for several kinds of servers")
     if kind_of(value).format is Format.BARE and "://" not in value:
         connections = _for_hosts(key, addresses, environment)
+        names_its_mode = False
     else:
         texts = [text.outline for text in reader.brokers_in(Text(value))] or strings_in(value)
         connections = [_for_string(text, addresses, environment) for text in texts]
+        names_its_mode = all(map(_names_its_mode, connections))
     connections = [_with_partners(index, key, connection) for connection in connections]
     connections = [with_tls(index.settings, key, connection) for connection in connections]
-    return Server(key.name, addresses, connections)
+    return Server(key.name, addresses, connections, names_its_mode)
+
+
+def _names_its_mode(connection: Connection) -> bool:
+    return connection.demands.tls is not Tls.UNSPECIFIED and not connection.demands.is_inherited
 
 
 def _for_hosts(
@@ -230,18 +242,28 @@ def _placeholders(user: str, password: Password, database: str) -> Iterator[Unsu
 
 def with_tls(settings: Settings, key: Key, own: Connection) -> Connection:
     """Return a connection with the demands of its separate TLS settings."""
-    found = tls.settings_of(settings, key, is_string=not own.is_inferred)
-    demands, names, unknown = tls.interpret(found, own.demands.tls)
-    if not (names or unknown):
+    own_settings = tls.settings_of(settings, key, is_string=not own.is_inferred)
+    found = tls.interpret(own_settings, own.demands.tls)
+    if not (found.names or found.unclear):
         return own
-    doubts = []
-    if unknown:
-        problem = f"the gate does not understand the TLS setting {shown(unknown[0])}"
-        doubts.append(doubt(problem, Remedy.TLS_MODE))
-        demands = demands.with_more(Demands(Tls.VERIFIED))
-    return own._replace(
+    connection = own._replace(
         scheme=scheme_over_tls(own.scheme),
-        demands=own.demands.with_more(demands),
-        sources=own.sources._replace(tls=names),
-        unsupported=(*own.unsupported, *doubts),
+        demands=own.demands.with_more(found.demands),
+        sources=own.sources._replace(tls=found.names),
+    )
+    if found.is_contradiction:
+        on, off = map(shown, found.unclear)
+        return with_tls_doubt(connection, f"{on} turns TLS on, but {off} turns it off")
+    if found.unclear:
+        problem = f"the gate does not understand the TLS setting {shown(found.unclear[0])}"
+        return with_tls_doubt(connection, problem)
+    return connection
+
+
+def with_tls_doubt(connection: Connection, problem: str) -> Connection:
+    """Return a connection that needs a TLS option. Only that option can make it verify less."""
+    return connection._replace(
+        scheme=scheme_over_tls(connection.scheme),
+        demands=connection.demands.with_more(Demands(Tls.VERIFIED)),
+        unsupported=(*connection.unsupported, doubt(problem, Remedy.TLS_MODE)),
     )

@@ -15,10 +15,11 @@ from service_precheck.connections.text import Text
 from service_precheck.core.errors import UsageError
 
 from .keys import Key, key_named
-from .logins import Server, server_in, with_tls
+from .logins import Server, with_tls
 from .partners import LOGIN_RULES
 from .servers import ServerIndex
 from .settings import Settings
+from .tls_doubts import Servers
 from .values import Address, Skip
 from .words import names_scheme
 
@@ -40,7 +41,7 @@ def server_named(
         if not addresses:
             return _vault(settings, name)
         if not any(map(_is_endpoint, addresses)):
-            return server_in(index, key, environment)
+            return Servers(index, environment).server_in(key, is_named=True)
     return None
 
 

@@ -12,9 +12,10 @@ prefix, as in `DB_OPTIONS=sslmode=require`. Then `interpret` sorts them by their
 | a check | `SSL_VERIFY=false`, `TLS_INSECURE=true` | a switch or a file accepts any certificate |
 | unknown | `SSL_TRUSTSTORE`, `SSL=maybe` | the gate sends no password |
 
-The strictest mode or switch wins. If all of them turn TLS off, the other settings do not count,
-because many charts always set them. Drivers disagree on whether a switch verifies the certificate,
-so it does unless a check turns that off.
+The strictest mode or switch wins. But if one turns TLS off and another turns it on, the gate sends
+no password. If all of them turn it off, the other settings do not count, because many charts always
+set them. Drivers disagree on whether a switch verifies the certificate, so it does unless a check
+turns that off.
 
 The patterns are texts, so that `re` compiles them only for an application with such settings.
 """
@@ -38,6 +39,8 @@ class _Ending(Enum):
     SWITCH = auto()
     OFF_SWITCH = auto()
     CHECK = auto()
+    # With any value, this check turns TLS on in Node, PyMongo and kombu.
+    CHECK_OF_TLS = auto()
     NO_CHECK = auto()
     CA = auto()
     CERT = auto()
@@ -54,7 +57,7 @@ _ENDINGS = (
     # SSL_VERIFY, VERIFY_SSL, VERIFY_SERVER_CERTIFICATE
     (_Ending.CHECK, "(ssl|tls|openssl)?verify(ssl|tls|mode|(server)?(certs?|certificate)?)"),
     # SSL_REJECT_UNAUTHORIZED, SSL_CERT_REQS
-    (_Ending.CHECK, "(ssl|tls|openssl)?(rejectunauthorized|certreqs)"),
+    (_Ending.CHECK_OF_TLS, "(ssl|tls|openssl)?(rejectunauthorized|certreqs)"),
     # INSECURE, TLS_INSECURE_SKIP_VERIFY, SKIP_SSL_VERIFY
     (_Ending.NO_CHECK, "(ssl|tls)?(insecure|(insecure)?skipverify)|skip(ssl|tls)verify"),
     # SSL_CA, CA_BUNDLE_PATH, SSLROOTCERT
@@ -87,10 +90,7 @@ _SCHEME_ENDINGS = ("scheme", "schema", "proto", "protocol", "transport")
 # more likely for the shop's own port.
 _ENDING_FOR_CLIENT = "(use|enable|require)?(ssl|tls)(?!cert|key).*|ca.*"
 # `sslmode=require`, `--ssl-ca=/ca.pem` or `"verify": true`. The groups are the name and the value.
-_TLS_PARAMETER = (
-    r"(?i)(?<![\w-])([a-z_-]{0,20}(?:ssl|tls|verify)[a-z_-]{0,20})"
-    r"""["']? *[=:] *["']?([^\s"'&;,}]*)"""
-)
+_PARAMETER = r"""(?<![\w.-])([\w.-]{1,100})["'\]]* *[=:] *["']?(?=([^\s"'&;,}]{0,500}))"""
 
 
 class TlsSetting(NamedTuple):
@@ -105,12 +105,17 @@ class SeparateTls(NamedTuple):
     """What some settings demand.
 
     names: the settings that demand it.
-    unknown: the settings that may demand more.
+    unclear: the settings that may demand more.
+    is_contradiction: True if the first two of these turn TLS on and off. Otherwise, we do not
+        understand them.
+    has_mode: True if a setting chooses a mode, even if that demands nothing.
     """
 
     demands: Demands = Demands()
     names: tuple[str, ...] = ()
-    unknown: tuple[str, ...] = ()
+    unclear: tuple[str, ...] = ()
+    is_contradiction: bool = False
+    has_mode: bool = False
 
 
 def settings_of(settings: Settings, address: Key, *, is_string: bool = False) -> list[TlsSetting]:
@@ -124,18 +129,24 @@ def settings_of(settings: Settings, address: Key, *, is_string: bool = False) ->
 def interpret(settings: Iterable[TlsSetting], own: Tls = Tls.UNSPECIFIED) -> SeparateTls:
     """Return what the TLS settings of one connection demand, if its address demands `own`."""
     found = _Sorted(settings)
-    mode = max([own, *found.modes.values()])
+    mode, has_mode = max([own, *found.modes.values()]), bool(found.modes)
     if mode is Tls.OFF and not found.switches:
-        return SeparateTls(unknown=(*found.unknown_modes,))
+        return SeparateTls(unclear=(*found.unknown_modes,), has_mode=has_mode)
     unknown = (*found.unknown_modes, *found.unknown_others)
     files = [setting.name for setting in found.files.values()]
     tls = _demanded(mode, found)
     if tls is Tls.UNSPECIFIED:
         # For some drivers, a check or a file turns TLS on. Others ignore them.
-        return SeparateTls(unknown=(*unknown, *found.strict_checks, *files))
+        unclear = (*unknown, *found.strict_checks, *found.checks_that_imply_tls, *files)
+        return SeparateTls(unclear=unclear, has_mode=has_mode)
     ca, cert, key = map(found.path, _FILES)
+    demands = Demands(tls, ca, cert=cert, key=key)
     names = (*found.modes, *found.switches, *files, *found.lax_checks, *found.strict_checks)
-    return SeparateTls(Demands(tls, ca, cert=cert, key=key), names, unknown)
+    # If the address itself demands TLS, no switch can turn that off.
+    if found.turning_off and found.turning_on and own < Tls.ENCRYPTED:
+        pair = (found.turning_on[0], found.turning_off[0])
+        return SeparateTls(demands, names, pair, is_contradiction=True, has_mode=True)
+    return SeparateTls(demands, names, unknown, has_mode=has_mode)
 
 
 class _Sorted:
@@ -145,9 +156,12 @@ class _Sorted:
         # A switch that is off counts as the mode OFF.
         self.modes: dict[str, Tls] = {}
         self.switches: list[str] = []
+        self.turning_on: list[str] = []
+        self.turning_off: list[str] = []
         self.files: dict[_Ending, TlsSetting] = {}
         self.lax_checks: list[str] = []
         self.strict_checks: list[str] = []
+        self.checks_that_imply_tls: list[str] = []
         self.unknown_modes: list[str] = []
         self.unknown_others: list[str] = []
         for setting in settings:
@@ -165,10 +179,12 @@ class _Sorted:
         ending = _ending_of(setting)
         if ending in (_Ending.SWITCH, _Ending.OFF_SWITCH):
             self._add_switch(setting, on_words=ON if ending is _Ending.SWITCH else OFF)
-        elif ending in (_Ending.CHECK, _Ending.NO_CHECK):
-            is_lax = setting.value.lower() in (OFF if ending is _Ending.CHECK else ON)
+        elif ending in (_Ending.CHECK, _Ending.CHECK_OF_TLS, _Ending.NO_CHECK):
+            is_lax = setting.value.lower() in (ON if ending is _Ending.NO_CHECK else OFF)
             checks = self.lax_checks if is_lax else self.strict_checks
             checks.append(setting.name)
+            if ending is _Ending.CHECK_OF_TLS:
+                self.checks_that_imply_tls.append(setting.name)
         elif ending in _FILES and setting.value.startswith("/") and ending not in self.files:
             self.files[ending] = setting
         elif may_demand(setting.ending, setting.value):
@@ -178,9 +194,15 @@ class _Sorted:
         name, word = setting.name, setting.value.lower().replace("_", "-")
         if word in on_words:
             self.switches.append(name)
+            self.turning_on.append(name)
         elif word in _MODES or word in ON:
+            mode = _MODES.get(word, Tls.OFF)
             # One setting may have several parameters.
-            self.modes[name] = max(_MODES.get(word, Tls.OFF), self.modes.get(name, Tls.OFF))
+            self.modes[name] = max(mode, self.modes.get(name, Tls.OFF))
+            if mode is Tls.OFF:
+                self.turning_off.append(name)
+            elif mode >= Tls.ENCRYPTED:
+                self.turning_on.append(name)
         else:
             self.unknown_modes.append(name)
 
@@ -203,31 +225,49 @@ def _demanded(mode: Tls, found: _Sorted) -> Tls:
 
 
 def _collect(settings: Settings, address: Key, *, is_string: bool) -> Iterator[TlsSetting]:
-    service = address.backing_service
-    schemes = ("rediss://", "amqps://", *(["https://"] if service and service.serves_http else []))
-    for key, words in _with_prefix(settings, address):
-        value, ending = settings.values[key.name], "".join(words)
-        if value.lower() in ("", "null") or key.name in libpq.VARIABLES.values():
-            continue
-        if ending in _SCHEME_ENDINGS:
-            if value.lower().removesuffix("://") in TLS_SCHEMES:
-                yield TlsSetting(key.name, "tls", "true")
-        elif _is_about_tls(words, value) and not (key.is_address and "://" in value):
-            yield TlsSetting(key.name, ending, value)
-        # A driver's string is complete, so only a host learns from the URL beside it.
-        elif not (is_string and (key.name == address.name or "://" in value)):
-            for name, text in re.findall(_TLS_PARAMETER, "" if key.is_skipped else value):
-                yield TlsSetting(key.name, re.sub("[_-]", "", name.lower()), text)
-            if value.startswith(schemes) and prefixes_of(key).shared == prefixes_of(address).shared:
-                yield TlsSetting(key.name, "tls", "true")
+    for key, words in with_prefix(settings, address):
+        value = settings.values[key.name]
+        # The reader has seen a driver's own string. `tls_doubts.py` compares it with the others.
+        if key.name == address.name:
+            may_have_parameters = not is_string
+        else:
+            may_have_parameters = not (key.is_address or key.is_skipped or "://" in value)
+        is_url = key.is_address and "://" in value
+        if not is_url and (setting := setting_for(key.name, words, value)):
+            yield setting
+        elif may_have_parameters:
+            for name, text in parameters_in(value, "ssl|tls|verify"):
+                letters = re.sub("[_-]", "", name.rpartition(".")[2].lower())
+                yield TlsSetting(key.name, letters, text)
 
 
-def _is_about_tls(words: Sequence[str], value: str = "") -> bool:
+def setting_for(name: str, ending: Sequence[str], value: str) -> TlsSetting | None:
+    """Return a setting whose name has these words after its prefix, if it is about TLS."""
+    # The reader of PostgreSQL's strings follows libpq's variables.
+    if value.lower() in ("", "null") or name in libpq.VARIABLES.values():
+        return None
+    letters = "".join(ending)
+    if letters in _SCHEME_ENDINGS:
+        is_on = value.lower().removesuffix("://") in TLS_SCHEMES
+        return TlsSetting(name, "tls", "true") if is_on else None
+    return TlsSetting(name, letters, value) if is_about_tls(ending, value) else None
+
+
+def parameters_in(value: str, pattern: str = "") -> list[tuple[str, str]]:
+    """Return the names and values of the parameters in a text, if the name contains a pattern."""
+    if "=" not in value and ":" not in value:
+        return []
+    found = re.findall(_PARAMETER, value)
+    return [(name, text) for name, text in found if re.search(pattern, name.lower())]
+
+
+def is_about_tls(words: Sequence[str], value: str = "") -> bool:
+    """Return True if one of the words of a name concerns TLS."""
     is_on = value.lower() in (*ON, "require", "required")
     return any(re.fullmatch(_TLS_WORD, word) or (is_on and word in _VAGUE_WORDS) for word in words)
 
 
-def _with_prefix(settings: Settings, address: Key) -> Iterator[tuple[Key, tuple[str, ...]]]:
+def with_prefix(settings: Settings, address: Key) -> Iterator[tuple[Key, tuple[str, ...]]]:
     """Yield each setting that has a prefix of an address, with its words after the longest one."""
     seen: set[str] = set()
     for prefix in map("".join, prefixes_of(address).distinct):
@@ -235,7 +275,7 @@ def _with_prefix(settings: Settings, address: Key) -> Iterator[tuple[Key, tuple[
         rests = {key: rest for key in keys if (rest := _after(prefix, key.words)) is not None}
         seen.update(key.name for key in rests)
         # `DB_ANALYTICS_SSL` belongs to `DB_ANALYTICS_HOST`, but `DB_SSL_HOST` is not a server.
-        addresses = (key for key in rests if key.is_address and not _is_about_tls(rests[key]))
+        addresses = (key for key in rests if key.is_address and not is_about_tls(rests[key]))
         of_other_servers = {_after(prefix, prefixes_of(key).shared) for key in addresses}
         for key, rest in rests.items():
             if not any(rest[:end] in of_other_servers for end in range(1, len(rest) + 1)):

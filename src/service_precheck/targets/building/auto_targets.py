@@ -7,12 +7,13 @@ from typing import NamedTuple
 from service_precheck.catalogue.lookup import service_named
 from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
-from service_precheck.discovery.choices import logins_for
+from service_precheck.discovery.choices import logins_for, parts_of
 from service_precheck.discovery.logins import Server
 from service_precheck.discovery.search import Guess, search
 from service_precheck.discovery.servers import ServerIndex
 from service_precheck.discovery.settings import Settings, shown
-from service_precheck.discovery.values import Address
+from service_precheck.discovery.tls_doubts import Servers
+from service_precheck.discovery.values import Address, Place
 from service_precheck.net.addresses import one_spelling
 from service_precheck.targets.auto import IGNORE, LOGIN
 from service_precheck.targets.groups import Node, is_auto, leaves, map_leaves
@@ -68,25 +69,27 @@ def discover(
     `files` has the settings from `#file=`, which the variables replace.
     `has_timeout` means that the whole wait has a timeout, which replaces the default ones.
     """
-    targets = (leaf for node in written if not is_auto(node) for leaf in leaves(node))
-    explicit = {part for target in targets for part in _replaced_by(target, auto)}
     settings = Settings({**(files or {}), **environment})
-    index = ServerIndex(settings)
-    found = search(index, auto[IGNORE], explicit, pod)
+    known = Servers(ServerIndex(settings), settings.exact)
+    targets = (leaf for node in written if not is_auto(node) for leaf in leaves(node))
+    explicit = {part for target in targets for part in _replaced_by(target, auto, known)}
+    found = search(known.index, auto[IGNORE], explicit, pod)
     nodes = []
     for guess in found.guesses:
-        servers = logins_for(index, guess) if auto[LOGIN] else []
+        servers = logins_for(known, guess) if auto[LOGIN] else []
         built = [(share, _with_login(server, settings, environment)) for share, server in servers]
         for share, node in built or [(guess, login_targets.without_login(guess.addresses))]:
             nodes.append(_finished(node, share, auto, has_timeout))
     return Discovery(tuple(nodes), found.skipped, settings.service_links)
 
 
-def _replaced_by(target: Target, auto: Target) -> Iterable[tuple[str, int | None] | str]:
+def _replaced_by(target: Target, auto: Target, known: Servers) -> Iterable[Place | str]:
     """Return the servers or the settings that a written target takes away from `auto`."""
     if auto[LOGIN] and target.inference:
         # Other settings may name further users or databases on the same server.
-        return target.inference.settings
+        names = target.inference.settings
+        parts = parts_of(known, names[0], target.login_user, has_password=target.has_password())
+        return (*names, *map(shown, parts))
     return [(one_spelling(host), port) for host, port in target.hosts]
 
 

@@ -17,13 +17,16 @@ from service_precheck.targets.advice import misplaced
 from service_precheck.targets.groups import GROUP_OPTION_NAMES, Group, GroupKind, Node
 from service_precheck.targets.options.readiness import DATABASE, SENTINEL
 from service_precheck.targets.options.security import (
+    ALPN,
     AWS_IAM,
     CA,
     CERT,
     INSECURE,
     KEY,
+    MIN_DAYS,
     PASSWORD_ENV,
     PASSWORD_FILE,
+    SERVER_NAME,
     TLS,
     UNIX_SOCKET,
     USER,
@@ -41,7 +44,7 @@ _REMEDIES = {
     Remedy.CERT: (CERT,),
     Remedy.KEY: (KEY,),
     Remedy.TLS: (TLS,),
-    Remedy.TLS_MODE: (CA, INSECURE, TLS),
+    Remedy.TLS_MODE: (TLS, CA, INSECURE, SERVER_NAME, CERT, MIN_DAYS, ALPN, AWS_IAM),
     Remedy.USER: (USER,),
     Remedy.PASSWORD: _PASSWORD_OPTIONS,
     Remedy.DATABASE: (DATABASE,),

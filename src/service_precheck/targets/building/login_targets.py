@@ -22,12 +22,12 @@ from contextlib import suppress
 from enum import Enum, auto
 from typing import NamedTuple
 
-from service_precheck.catalogue.lookup import service_named
+from service_precheck.catalogue.lookup import scheme_over_tls, service_named
 from service_precheck.connections.connection import Connection, Failover, Remedy, Unsupported, doubt
-from service_precheck.connections.demands import Tls
+from service_precheck.connections.demands import Demands, Tls
 from service_precheck.core.errors import UsageError
 from service_precheck.core.secrets import NO_PASSWORD
-from service_precheck.discovery.logins import Server, has_login
+from service_precheck.discovery.logins import Server, has_login, with_tls_doubt
 from service_precheck.discovery.named import server_named
 from service_precheck.discovery.search import connection_to
 from service_precheck.discovery.servers import USUAL_DATABASES
@@ -47,7 +47,7 @@ from service_precheck.targets.options.security import (
     USER,
 )
 from service_precheck.targets.target import COMMON, Check, Form, Given, Inference, Target
-from service_precheck.targets.templates.template import OptionTemplate, TargetTemplate
+from service_precheck.targets.templates.template import OptionTemplate, Phrase, TargetTemplate
 
 from .connections import doubt_about, names_password, targets_for
 from .single import for_connection, group_of, read_single, without_corrected_address, written_for
@@ -68,7 +68,6 @@ _REMEDIES = {
     Remedy.DATABASE: "#database=NAME",
     Remedy.PRIMARY: "#sentinel=NAME",
     Remedy.SETTING: "",
-    Remedy.TLS_MODE: "#ca=PATH",
     Remedy.CA: "#ca=PATH",
     Remedy.CERT: "#cert=PATH",
     Remedy.KEY: "#cert=PATH#key=PATH",
@@ -128,7 +127,7 @@ def for_variable(
     if server is None:
         return None
     # An option such as `#galera` chooses among the services that may be there.
-    fitting = [found for found in server.connections if _takes(found, options, variables)]
+    fitting = [found for found in server.connections if _takes(server, found, options, variables)]
     if not fitting:
         with suppress(UsageError):
             # The options may be those of HTTP, of a port or of a name.
@@ -140,13 +139,46 @@ def for_variable(
         raise without_corrected_address(error) from None
 
 
-def _takes(connection: Connection, options: Sequence[OptionTemplate], variables: Variables) -> bool:
+def _takes(
+    server: Server, connection: Connection, options: Sequence[OptionTemplate], variables: Variables
+) -> bool:
     """Return True if the scheme of a connection has these options."""
     try:
-        written_for(connection, options, variables)
+        _alternative(server, connection, options, variables)
     except UsageError:
         return False
     return True
+
+
+def _alternative(
+    server: Server, connection: Connection, options: Sequence[OptionTemplate], variables: Variables
+) -> _Alternative:
+    """Return a connection with its server's doubt about TLS, and with the user's options."""
+    if server.tls_doubt and _has_secret(connection, options):
+        connection = with_tls_doubt(connection, server.tls_doubt)
+    service = service_named(connection.scheme)
+    switch = next((option for option in options if option.name == TLS.name), None)
+    if switch and service and service.tls and service.category.is_backing_service:
+        # Redis and AMQP have a second scheme in place of `#tls`, but the user cannot write it here.
+        is_on = TLS.kind.read(variables.fill(switch.value or Phrase()).decoded())
+        connection = connection._replace(
+            scheme=scheme_over_tls(service.name) if is_on else service.name,
+            demands=connection.demands.with_more(Demands(Tls.VERIFIED)) if is_on else Demands(),
+            unsupported=tuple(
+                setting
+                for setting in connection.unsupported
+                if setting.unless is not Remedy.TLS_MODE
+            ),
+        )
+        options = [option for option in options if option is not switch]
+    return _Alternative(connection, written_for(connection, options, variables))
+
+
+def _has_secret(connection: Connection, options: Sequence[OptionTemplate]) -> bool:
+    """Return True if the settings or the options may supply a password or a token."""
+    if connection.sources.password or connection.password_variable or connection.sentinel_password:
+        return True
+    return any("password" in name or name in _TOKEN_OPTIONS for _, name, _ in options)
 
 
 def for_server(
@@ -160,8 +192,7 @@ def for_server(
     """Return a target, or a group of alternatives. `is_variable` is False for a file's setting."""
     request = _request_in(options)
     alternatives = [
-        _Alternative(connection, written_for(connection, options, variables))
-        for connection in server.connections
+        _alternative(server, connection, options, variables) for connection in server.connections
     ]
     common = tuple(pair for pair in alternatives[0].written.given if pair[0] in _COMMON)
     match _decide(alternatives, request):
@@ -307,9 +338,18 @@ def withholding(
 
 def _way_to_log_in(server: Server, reason: Unsupported, *, is_variable: bool) -> str:
     """Return the advice to write a target that leaves no doubt."""
-    if is_variable and reason.unless:
-        return f"to log in, write env({shown(server.setting)}){_REMEDIES[reason.unless]}"
     connection, address = server.connections[0], server.addresses[0]
+    service, variable = service_named(connection.scheme), f"env({shown(server.setting)})"
+    if is_variable and reason.unless in _REMEDIES:
+        return f"to log in, write {variable}{_REMEDIES[reason.unless]}"
+    if is_variable and reason.unless is Remedy.TLS_MODE and service and service.probe:
+        strict, lax = (
+            ("#tls=require", "#tls=prefer") if service.negotiates_tls else ("#tls", "#tls=false")
+        )
+        return (
+            f"to log in, write {variable}{strict} (add #ca=PATH for a private authority), "
+            f"or {variable}{lax} if the application does not require TLS"
+        )
     path = "/DATABASE" if connection.database else ""
     target = f"{connection.scheme}://{host_port(address.host, address.port or 0)}{path}{LOGIN}"
     return f"to log in, write {target}, with the TLS options that it needs"

@@ -1,0 +1,185 @@
+"""If other settings may protect a password better than its connection does, the gate sends none."""
+
+import re
+
+import pytest
+
+from service_precheck.core.errors import UsageError
+from service_precheck.discovery.tls_doubts import MAX_SETTINGS_FOR_HOST
+from service_precheck.targets.groups import leaves
+from service_precheck.targets.options.security import wants_tls
+from service_precheck.targets.target import Target
+from tests.discovery.test_logins import LOGIN, PG, SHOP, both, first, nodes, spelled
+
+URL = f"DATABASE_URL={SHOP}"
+STRICT_URL = f"{URL}?sslmode=verify-full"
+MYSQL = f"DB_HOST=db | DB_PORT=3306 | {LOGIN}"
+REDIS = "REDIS_HOST=kv | REDIS_PASSWORD=pw"
+REDIS_URL = "REDIS_URL=redis://:pw@kv"
+
+# fmt: off
+# A connection, and further settings. The first of these keeps the password back.
+DOUBTS = [
+    # Another setting demands more of the same server.
+    (PG, "DATABASE_URL=postgres://db/shop?sslmode=verify-full"),
+    (PG, "DATABASE_URL=postgres://app:pw@db.shop.svc/shop?sslmode=verify-full"),
+    (PG, "DATABASE_URL=postgres://db/shop?sslcrl=/a"),
+    (PG, "JAVA_OPTS=-Xmx1g -Durl=jdbc:postgresql://db/shop?sslmode=require"),
+    (f"{PG} | DB_SSLMODE=require", "DATABASE_URL=postgres://db/shop?sslmode=verify-full"),
+    (f"{PG} | DB_SSL=false", "DATABASE_URL=postgres://db/shop?sslmode=require"),
+    (f"{PG} | DB_SSL=true", "DATABASE_URL=postgres://db/shop?sslmode=verify-full&sslrootcert=/ca"),
+    (f"DB_HOST=db | {LOGIN}", "DATABASE_URL=mysql://db.shop.svc/shop?sslMode=REQUIRED"),
+    (URL, "POSTGRES_HOST=db | POSTGRES_SSL=true"),
+    (URL, "POSTGRES_HOST=db | POSTGRES_OPTIONS=channel_binding=require"),
+    (REDIS, "REDIS_TLS_URL=rediss://kv:6380"),
+    (REDIS_URL, "SESSIONS=redis://kv?ssl=true"),
+    # A setting with another prefix may demand TLS.
+    (MYSQL, "MYSQL_ATTR_SSL_CA=/ca.pem"),
+    (URL, "DB_SSLMODE=verify-full"),
+    (URL, "DB_OPTIONS=sslmode=require"),
+    (URL, "DB_URL=postgres://${USER}@${HOST}/shop?sslmode=require"),
+    (URL, "PGSSL=true"),
+    (URL, "CONFIG=rails['db_sslmode'] = 'require'"),
+    (URL, "SHOP_DB_SSL=true | SHOP_HOST=shop.example"),
+    (URL, "DB_SSL=true | DB_READ_HOST=copy"),
+    (f"SHOP_DSN={SHOP}", "SHOP_DB_SSL=true"),
+    ("JOBS__CELERY__BROKER_URL=redis://:pw@kv", "JOBS__CELERY__SSL_ACTIVE=True"),
+    ("REDIS_CACHE_HOST=kv | REDIS_CACHE_PASSWORD=pw", "REDIS_SSL=true | REDIS_HOST=other"),
+    ("CACHE_REDIS_URL=redis://:pw@kv", "REDIS_SSL=true | REDIS_HOST=other"),
+    ("ES_HOST=a | ES_USER=app | ES_PASSWORD=pw", "OPENSEARCH_URL=https://${ES_HOST}"),
+    ("MQ_URL=amqp://app:pw@mq", "RABBITMQ_USE_SSL=1"),
+    ("MONGO_URL=mongodb://app:pw@db", "DB_TLS=true"),
+    # The connection's own settings
+    (PG, "DB_SSL_REJECT_UNAUTHORIZED=false"),
+    (PG, "DB_OPTIONS=sslmode=require&channel_binding=require"),
+    (PG, "DB_OPTIONS=sslmode=disable&require_auth=scram-sha-256"),
+    (MYSQL, "DB_OPTIONS=allowPublicKeyRetrieval=false"),
+    (REDIS, "REDIS_OPTIONS=scheme=tls"),
+    (PG, "DB_SSL=false | DB_SSL_MODE=require"),
+    (REDIS, "REDIS_TLS=true | REDIS_TLS_DISABLED=true"),
+]
+# These settings cost no login.
+HARMLESS = [
+    (PG, "DB_SSL=false | DB_SSL_CA=/ca.pem | PG_SSL=true"),
+    (PG, "DB_SSLMODE=prefer | PG_SSL=true"),
+    (PG, "DATABASE_URL=postgres://other/shop?sslmode=verify-full"),
+    (PG, "CACHE_URL=rediss://db"),
+    (PG, "MYSQL_ATTR_SSL_CA=/ca.pem | REDIS_TLS=true | SMTP_SSL_MODE=required | FORCE_SSL=true"),
+    (PG, "SSL_MODE=letsencrypt | SSL_CERT_FILE=/ca.pem | DB_BACKUP_S3_USE_SSL=false"),
+    (PG, "DB_INITDB_ARGS=--auth-host=scram-sha-256"),
+    (URL, "REPORTS_DB_HOST=other | REPORTS_DB_SSL=true"),
+    (URL, "DB_REPORTS_HOST=other | DB_REPORTS_SSL=true"),
+    (URL, "DB_SSL=false | DB_SSL_CA=/ca.pem | PG_SSLMODE=prefer | SQL_SSL_CERT="),
+    (URL, "OTHER_URL=postgres://db:5433/shop?sslmode=verify-full"),
+    (f"{URL}?sslmode=disable", "DB_SSL=true"),
+    (REDIS_URL, "REDIS_TLS_URL=rediss://:pw@kv:6380"),
+    (REDIS_URL, "BROKER_URL=amqp://mq | BROKER_USE_SSL=true | DB_SSL=true"),
+    ("ES_HOST=a | ES_USER=app | ES_PASSWORD=pw", "DB_SSL=true"),
+    ("MONGO_HOST=db | MONGO_USER=app | MONGO_PASSWORD=pw", "MONGO_OPTIONS=authSource=admin"),
+]
+# fmt: on
+
+
+def logins(settings: str, *texts: str) -> list[Target]:
+    """Return the targets that would send a password."""
+    targets = (target for node in nodes(settings, *texts) for target in leaves(node))
+    return [target for target in targets if target.has_password()]
+
+
+@pytest.mark.parametrize(("connection", "others"), DOUBTS)
+def test_a_doubt(connection: str, others: str) -> None:
+    """Both forms send no password, and name the setting. Each target in the warning logs in."""
+    settings = f"{connection} | {others}"
+    for targets in both(settings):
+        assert not any(target.has_credentials() for target in targets)
+        (note,) = (note for target in targets for note in target.notes)
+        assert others.partition("=")[0] in note.partition("; to log in")[0]
+        strict, lax = re.findall(r"env\(\w+\)\S+", note)
+        assert {wants_tls(target) for target in logins(settings, strict)} == {True}
+        assert {wants_tls(target) for target in logins(settings, lax)} == {False}
+
+
+@pytest.mark.parametrize(("connection", "others"), HARMLESS)
+def test_no_doubt(connection: str, others: str) -> None:
+    """Both forms log in as they do without these settings."""
+    expected = [spelled(targets) for targets in both(connection)]
+    assert ":pw@" in expected[0]
+    assert [spelled(targets) for targets in both(f"{connection} | {others}")] == expected
+
+
+def test_an_option_that_needs_the_login() -> None:
+    """The gate exits with an error, until a TLS option ends the doubt."""
+    settings = f"{URL} | DB_SSLMODE=verify-full"
+    with pytest.raises(UsageError, match=r"DB_SSLMODE may demand TLS.*\)#tls=require"):
+        nodes(settings, first(settings, "#role=primary"))
+    assert logins(settings, first(settings, "#role=primary#tls=require"))
+
+
+@pytest.mark.parametrize("connection", [URL, REDIS_URL])
+@pytest.mark.parametrize("option", ["#ca=/ca", "#server-name=a", "#cert=/a", "#insecure=false"])
+def test_other_tls_options(connection: str, option: str) -> None:
+    """They end the doubt, and the gate verifies the certificate."""
+    (target,) = logins(f"{connection} | DB_SSL=1 | CACHE_TLS=1", first(connection, option))
+    assert wants_tls(target)
+    assert "#insecure#" not in f"{target}#"
+
+
+def test_a_password_from_an_option() -> None:
+    """It gets the same care. Without any password, there is nothing to protect."""
+    settings = "REDIS_URL=redis://kv | CACHE_TLS=true | SECRET=pw"
+    assert not logins(settings, "env(REDIS_URL)#password-env=SECRET")
+    (node,) = nodes(settings, "env(REDIS_URL)#role=primary")
+    assert node.spelled() == "redis://kv:6379/#role=primary"
+
+
+def test_a_written_target_hides_no_demand() -> None:
+    """These are the targets from the README's third step."""
+    sent = logins(f"{PG} | {STRICT_URL}", "auto#login", "env(DATABASE_URL)#role=primary")
+    assert spelled(sent) == f"{SHOP}#tls=require#role=primary"
+
+
+@pytest.mark.parametrize("ignored", ["DATABASE_URL", "db:5432"])
+def test_ignoring_hides_no_demand(ignored: str) -> None:
+    """Nor may the password go to the port of MySQL instead."""
+    assert not logins(f"DB_HOST=db | {LOGIN} | {STRICT_URL}", f"auto#login#ignore={ignored}")
+
+
+def test_auto_takes_the_login_that_meets_all_demands() -> None:
+    """It warns only if the other login is for a further database."""
+    (node,) = nodes(f"{PG} | {STRICT_URL}", "auto#login")
+    assert spelled(list(leaves(node))) == f"{SHOP}#tls=require"
+    found = nodes(f"{PG} | {URL}2?sslmode=verify-full", "auto#login")
+    targets = [target for node in found for target in leaves(node)]
+    assert spelled(targets) == f"{SHOP}2#tls=require postgresql://db:5432/"
+    assert "DATABASE_URL may demand more" in targets[1].notes[0]
+
+
+def test_a_stale_url() -> None:
+    """`env(NAME)` follows a URL with its own mode, and never waits for the TLS of another one."""
+    stale = f"OLD_URL={SHOP}?sslmode=require"
+    assert spelled(logins(f"{URL}?sslmode=disable | {stale}", first(URL))) == f"{SHOP}#tls=off"
+    (node,) = nodes(f"{URL} | {stale}", first(URL))
+    assert node.spelled() == "postgresql://db:5432/"
+
+
+def test_too_many_settings_for_one_host() -> None:
+    """A demand cannot hide behind many others."""
+    others = (f"URL_{number}=postgres://db/a" for number in range(MAX_SETTINGS_FOR_HOST + 1))
+    assert not logins(" | ".join((URL, *others)), first(URL))
+
+
+@pytest.mark.parametrize(
+    ("url", "replaces"),
+    [
+        (SHOP, True),
+        ("postgres://app:pw@db.shop.svc/shop", True),
+        ("postgres://report:pw@db/shop", False),
+        ("postgres://app@db/shop", False),
+        ("postgres://app:pw@db:6432/shop", False),
+        ("postgres://app:pw@db2/shop", False),
+    ],
+)
+def test_a_named_url_replaces_its_parts(url: str, replaces: bool) -> None:
+    """Otherwise, `auto` would wait for a database that the application has yet to create."""
+    found = nodes(f"{PG} | DATABASE_URL={url}", "auto#login", "env(DATABASE_URL)#database=postgres")
+    assert len(found) == (1 if replaces else 2)
