@@ -237,6 +237,31 @@ def test_options_and_other_values(settings: str, options: str, expected: str) ->
     assert node.spelled().removesuffix("&perfstandbyok=true") == expected
 
 
+@pytest.mark.parametrize(
+    "reference",
+    [
+        *("file:///run/secrets/db", "file:/run/db", "/run/secrets/db", "$__file{/etc/db}"),
+        *("sm://shop/db", "op://shop/db", "ref+vault://shop/db#password", "bao:shop/db#password"),
+        "arn:aws:secretsmanager:eu-west-1:123456789012:secret:db",
+        *("projects/shop/secrets/db/versions/1", "gcp:secretmanager:db", "ssm:/shop/db"),
+        *("db@azurekeyvault", "@Microsoft.KeyVault(SecretName=db)", "<path:shop/db#password>"),
+        "ENC[AES256_GCM,data:abcd]",
+    ],
+)
+def test_a_reference_to_a_secret(reference: str) -> None:
+    """The server would count it as a wrong password, and might lock the account."""
+    for (target,) in both(f"{PG} | DB_PASSWORD={reference}"):
+        assert not target.has_credentials()
+        assert "only a placeholder" in target.notes[0]
+
+
+@pytest.mark.parametrize("password", ["a:b", "a@b", "/a/b+c=", "$a1", "A1://b", "<a>", "arn"])
+def test_a_password_that_resembles_a_reference(password: str) -> None:
+    """Generated passwords contain any character."""
+    for (target,) in both(f"{PG} | DB_PASSWORD={password}"):
+        assert target.password.reveal() == password
+
+
 def test_the_password_of_another_user() -> None:
     """It does not complete a URL that names its own user."""
     for targets in both("DB_URL=postgres://report@db/shop | DB_USER=admin | DB_PASSWORD=pw"):

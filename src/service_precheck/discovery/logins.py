@@ -40,12 +40,19 @@ from .servers import USUAL_DATABASES, ServerIndex, assuming
 from .settings import Settings, shown
 from .values import GENERAL_SCHEMES, Address, Skip, strings_in
 
-# The application replaces such a value before it logs in.
+# The application, or a wrapper around it, replaces such a value before it logs in. A wrong password
+# could lock the account.
 _PLACEHOLDERS = (
     r"""".*"|'.*'""",  # quotes, which `docker run --env-file` keeps
     r".*\$\{\w.*\}.*|\$\(.*\)|\$[A-Z][A-Z_]+",  # ${NAME}, $(NAME), $NAME
     r"<%.*%>|\{\{.*\}\}|%env\(.*\)%",  # templates
-    r"ENC\(.*\)|\{cipher\}.*|vault:.*#.*",  # Jasypt, Spring Cloud, Bank-Vaults
+    r"ENC[(\[].*[)\]]|\{cipher\}.*",  # encrypted by Jasypt, SOPS or Spring Cloud
+    r"([a-z][a-z\d+.-]*:)+//.*|file:/.*|/(var/)?run/secrets/.*",  # op://shop/db, file:///run/db
+    r"arn:aws[a-z-]*:.*|projects/[^/]+/secrets/.*",  # a secret's name at AWS or Google
+    r".*@azurekeyvault(\?.*)?|@Microsoft\.KeyVault\(.*\)",  # the same at Azure
+    r"(>>)?(vault|bao):.*#.*|<path:.*>",  # Bank-Vaults, Argo CD's plugin for Vault
+    r"(aws|gcp|azure)?[:-]?(secretsmanager|secretmanager|ssm|kms):.*",  # wrappers for these clouds
+    r"\$__[a-z]+\{.*\}",  # Grafana's $__file{PATH}
 )
 # The health checks and the queries of Elasticsearch and ClickHouse
 _ENDPOINT = r"/_|/ping\b|/replicas_status\b|[?&]query="
