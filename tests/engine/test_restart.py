@@ -102,6 +102,7 @@ def test_other_gates_keep_waiting(sim: Simulation, settings: dict[str, bool]) ->
         ("postgresql://app:tulip7@env(DB_HOST)/shop", False),
         ("env(DB_HOST)#password-file=/password", False),
         ("env(DB_HOST)#aws-iam#aws-region=eu-west-1", False),
+        ("env(API_URL)", False),
         ("env(API_URL)#token-file=/token", False),
         ("redis://env(DB_HOST):6379/0", False),
         ("postgresql://app:env(EMPTY)@db/shop", True),

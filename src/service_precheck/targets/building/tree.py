@@ -72,8 +72,9 @@ class Builder:
             if self.probed:
                 check_for_probing(target, template, self.variables)
             # An empty password counts, too, unless an option or a parameter has the secret.
-            lacks_secret = not target.replace(user="").has_credentials()
-            if may_insert_password and (target.password or lacks_secret):
+            expects_password = Place.PASSWORD in places or target.user or target.inference
+            is_empty = expects_password and not target.replace(user="").has_credentials()
+            if may_insert_password and (target.password or is_empty):
                 return target.replace(is_password_inserted=True)
             return target
 
