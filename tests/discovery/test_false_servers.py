@@ -104,3 +104,12 @@ def test_no_tls(form: str, enter: Enter) -> None:
     server = enter(Server(say(NEEDS_PASSWORD)))
     assert ask_with(form, **settings("REDIS", server), REDIS_SSL="on").cause == "tls-plaintext"
     assert not has_password(server)
+
+
+@pytest.mark.parametrize("form", ["auto#login", "env(JOBS__CELERY__BROKER_URL)"])
+def test_no_tls_beside_a_setting_with_another_prefix(form: str, enter: Enter) -> None:
+    """The setting may be stale, so the gate opens."""
+    server = enter(Server(answer(b"\r\n", NEEDS_PASSWORD)))
+    url = f"redis://:{PASSWORD}@{server.address}"
+    assert ask_with(form, JOBS__CELERY__BROKER_URL=url, JOBS__CELERY__SSL_ACTIVE="True").ready
+    assert not has_password(server)

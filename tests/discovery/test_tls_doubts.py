@@ -31,6 +31,7 @@ DOUBTS = [
     (f"DB_HOST=db | {LOGIN}", "DATABASE_URL=mysql://db.shop.svc/shop?sslMode=REQUIRED"),
     (URL, "POSTGRES_HOST=db | POSTGRES_SSL=true"),
     (URL, "POSTGRES_HOST=db | POSTGRES_OPTIONS=channel_binding=require"),
+    (f"DB_READ_HOST=copy:5432 | {LOGIN}", "DB_URL=postgres://db/shop?sslmode=require"),
     (REDIS, "REDIS_TLS_URL=rediss://kv:6380"),
     (REDIS_URL, "SESSIONS=redis://kv?ssl=true"),
     # A setting with another prefix may demand TLS.

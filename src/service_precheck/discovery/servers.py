@@ -2,7 +2,7 @@
 
 import re
 
-from service_precheck.catalogue.lookup import BACKING_SERVICES, service_named, tls_schemes
+from service_precheck.catalogue.lookup import BACKING_SERVICES, service_named
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.connections.demands import OFF, Tls
 from service_precheck.connections.kinds import Format, kind_of
@@ -159,15 +159,16 @@ def _at_usual_port(
         # Each provider has another one.
         return []
     tls_port = service.native.https if service.native else service.tls and service.tls.port
-    if tls_port and _expects_tls(settings, key):
+    if tls_port and _expects_tls(settings, key, service):
         return [address._replace(port=tls_port, uses_tls=True)]
     return [address._replace(port=service.default_port)]
 
 
-def _expects_tls(settings: Settings, key: Key) -> bool:
+def _expects_tls(settings: Settings, key: Key, service: KnownService) -> bool:
     """Return True for `AMQP_HOST` beside `AMQP_SSL=true`, or beside `AMQP_URL=amqps://mq`."""
     urls = _partners(settings, key, "url", "uri", "dsn").values()
-    if any(kind_of(url).scheme in tls_schemes() for url in urls):
+    tls_scheme = service.tls.name if service.tls else "https"
+    if any(kind_of(url).scheme == tls_scheme for url in urls):
         return True
     return tls.interpret(tls.settings_of(settings, key)).demands.tls >= Tls.ENCRYPTED
 

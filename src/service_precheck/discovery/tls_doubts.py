@@ -8,7 +8,8 @@ removes any. A server gets a `tls_doubt`, and then no password, in three cases:
    `DB_OPTIONS`. For the rest, such as `channel_binding=require`, we ask the reader of URLs.
 2. **Another setting demands more of the same server.** Two strings name the same server if host and
    port agree. A host variable may lack the port and the domain of the URL that is built from it, so
-   its kind of server and its first label suffice. `env(NAME)` still follows a string that names its
+   its kind of server and its first label suffice. It also inherits from the addresses with its own
+   prefix, as `DB_READ_HOST` does from `DB_URL`. `env(NAME)` still follows a string that names its
    own mode of TLS, because the user has chosen it.
 3. **Its connection says nothing about TLS, but an unassigned setting may demand it;** see
    `unassigned.py`. A setting with the prefix of another server belongs to that server. But
@@ -23,6 +24,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from functools import cached_property
+from itertools import product
 from typing import NamedTuple
 
 from service_precheck.catalogue.lookup import default_port, service_named
@@ -95,7 +97,7 @@ class Servers:
         if server.tls_doubt or (is_named and server.names_its_mode):
             return server
         own = self._mentions_in(key, server.addresses, server.connections)
-        reason = self._stricter_setting(own) or self._unassigned_setting(key, own)
+        reason = self._stricter_setting(key, own) or self._unassigned_setting(key, own)
         return server._replace(tls_doubt=reason)
 
     def mentions_in(self, name: str) -> list[Mention]:
@@ -135,18 +137,20 @@ class Servers:
                 return f"the gate cannot apply a security setting in {shown(partner.name)}"
         return ""
 
-    def _stricter_setting(self, own: list[Mention]) -> str:
+    def _stricter_setting(self, key: Key, own: list[Mention]) -> str:
         """Return the doubt for case 2, or ""."""
-        names = self.near(own)
+        prefixes = prefixes_of(key).distinct if own[0].is_host_variable else []
+        partners = [name for prefix in prefixes for name in self._by_prefix.get(prefix, ())]
+        names = [name for name in dict.fromkeys(self.near(own) + partners) if name != key.name]
         if len(names) > MAX_SETTINGS_FOR_HOST:
             return f"more than {MAX_SETTINGS_FOR_HOST} settings name this host"
-        for other in (other for name in names for other in self.mentions_in(name)):
-            for mention in filter(other.has_same_server, own):
-                if _demands_more(other.connection, mention.connection):
-                    return (
-                        f"{shown(other.setting)} may demand more security from this server "
-                        f"than {shown(mention.setting)} does"
-                    )
+        others = (other for name in names for other in self.mentions_in(name))
+        for other, mention in product(others, own):
+            is_partner = other.setting in partners and other.services & mention.services
+            applies = is_partner or other.has_same_server(mention)
+            if applies and _demands_more(other.connection, mention.connection):
+                stricter, weaker = shown(other.setting), shown(key.name)
+                return f"{stricter} may demand more security from this server than {weaker} does"
         return ""
 
     def _unassigned_setting(self, key: Key, own: list[Mention]) -> str:

@@ -93,6 +93,39 @@ def test_postgresql_with_a_false_certificate(authority: Authority) -> None:
         assert '"app"' in server.log
 
 
+def test_postgresql_without_the_tls_that_another_setting_demands() -> None:
+    """Like libpq, the gate never lets this server see the user."""
+    with PostgreSQL("log_connections=on") as server:
+        url = f"postgres://app:pw@{server.address}/postgres?sslmode=verify-full"
+        parts = login("DB", server.address, TYPE="postgres")
+        assert not works(url)
+        both = parts | {"DATABASE_URL": url}
+        done = run("--timeout=2s", "auto#login", "env(DATABASE_URL)#role=primary", env=both)
+        assert done.status == 124
+        for variables in (both, parts | {"PG_SSL": "true"}):
+            done = run("auto#login#ignore=DATABASE_URL", env=variables)
+            assert done.status == 0
+            assert done.stderr.count("the gate does not log in") == 1
+        assert '"app"' not in server.log
+        # The same log shows a login.
+        assert cause(parts) == "auth-refused"
+        assert '"app"' in server.log
+
+
+def test_a_healthy_postgresql_with_contradicting_settings() -> None:
+    """The gate opens at once, and the lax target from its warning logs in."""
+    with PostgreSQL() as server:
+        server.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
+        assert works(
+            f"host=127.0.0.1 port={server.port} user=app password='{PASSWORD}' dbname=postgres"
+        )
+        variables = login("POSTGRES", server.address, SSL="false", SSL_MODE="require")
+        done = run("auto#login", env=variables)
+        assert done.status == 0
+        assert "env(POSTGRES_HOST)#tls=prefer" in done.stderr
+        assert "accepts the login" in ask_with("env(POSTGRES_HOST)#tls=prefer", **variables).seen
+
+
 @pytest.mark.smoke
 def test_mysql() -> None:
     """A start with the right login costs the server no failed login."""
