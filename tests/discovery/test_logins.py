@@ -8,42 +8,9 @@ import pytest
 from bench.logins import FORMS, results
 from harness.process import call
 from service_precheck.core.errors import UsageError
-from service_precheck.engine.plan import expanded
-from service_precheck.targets.grammar import parse_all
-from service_precheck.targets.groups import Node, leaves, may_start_without
-from service_precheck.targets.target import ON_TIMEOUT, TIMEOUT, Check, Target
-
-LOGIN = "DB_USER=app | DB_PASSWORD=pw | DB_NAME=shop"
-PG = f"DB_HOST=db | DB_PORT=5432 | {LOGIN}"
-SHOP = "postgresql://app:pw@db:5432/shop"
-
-
-def variables(settings: str) -> dict[str, str]:
-    """Return the variables for a text like `A=1 | B=2`."""
-    return {name: value for name, _, value in (one.partition("=") for one in settings.split(" | "))}
-
-
-def nodes(settings: str, *targets: str) -> tuple[Node, ...]:
-    environment = variables(settings)
-    return expanded(parse_all([(text, "") for text in targets], environment), environment).members
-
-
-def first(settings: str, options: str = "") -> str:
-    """Return the target `env(NAME)` for the first variable."""
-    return f"env({settings.partition('=')[0]}){options}"
-
-
-def both(settings: str) -> list[list[Target]]:
-    """Return the targets of each form for the server in the first variable."""
-    name = settings.partition("=")[0]
-    found = (target for node in nodes(settings, "auto#login") for target in leaves(node))
-    (named,) = nodes(settings, first(settings))
-    return [list(leaves(named)), [target for target in found if name in target.found_in]]
-
-
-def spelled(targets: list[Target]) -> str:
-    return " ".join(target.without(TIMEOUT, ON_TIMEOUT).spelled() for target in targets)
-
+from service_precheck.targets.groups import leaves, may_start_without
+from service_precheck.targets.target import Check
+from tests.discovery.examples import LOGIN, PG, SHOP, both, first, nodes, spelled, variables
 
 # fmt: off
 LOGINS = {

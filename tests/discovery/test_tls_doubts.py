@@ -9,7 +9,7 @@ from service_precheck.discovery.tls_doubts import MAX_SETTINGS_FOR_HOST
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.options.security import wants_tls
 from service_precheck.targets.target import Target
-from tests.discovery.test_logins import LOGIN, PG, SHOP, both, first, nodes, spelled
+from tests.discovery.examples import LOGIN, PG, SHOP, both, first, nodes, spelled
 
 URL = f"DATABASE_URL={SHOP}"
 STRICT_URL = f"{URL}?sslmode=verify-full"
