@@ -252,8 +252,10 @@ class Watcher:
         if leaf.settled:
             self._failures[leaf] = 0
         elif not has_succeeded:
+            self._failures[leaf] += 1
+        if may_lock_out and leaf.pacing.refusals:
             # After a long pause, a second refusal is enough. The first may have been a blip.
-            self._failures[leaf] += 2 if may_lock_out else 1
+            self._failures[leaf] = max(self._failures[leaf], FAILURES_UNTIL_DOWN)
         # If a watch or a late attempt repeats its verdict, no probe has started.
         self._last_starts[leaf] = self._starts.pop(leaf, clock.monotonic())
         took = clock.monotonic() - self._last_starts[leaf]
