@@ -71,17 +71,18 @@ _ADDRESSES = (Meaning.URL, Meaning.HOST, Meaning.ADDRESS)
 # Step 1. Unlike `PROXY_PASS`, nginx's and Apache's directives are not passwords.
 _PROXY_DIRECTIVES = ("ProxyPass", "fastcgi_pass", "grpc_pass", "proxy_pass", "uwsgi_pass")
 _COMMAND_OPTIONS = {"h": Meaning.HOST, "u": Meaning.CREDENTIAL, "chown": Meaning.CREDENTIAL}
-# Step 2. If a word appears twice, the later row counts.
+# Step 2
+_HOSTS = "host hostname server fqdn"
 _PLURALS = ("s", "list", "slist")
 DRIVER_ENDINGS = _endings(
     Meaning.DRIVER, "adapter backend client connection dialect driver engine type vendor"
 )
 _ENDINGS = {
     **_endings(Meaning.URL, "url uri dsn datasource", *_PLURALS),
-    **_endings(Meaning.ADDRESS, "host hostname server fqdn addr address addresses", *_PLURALS),
+    **_endings(Meaning.ADDRESS, "addr address addresses upstream", *_PLURALS),
     **_endings(Meaning.ADDRESS, "endpoint broker seeds nodes contactpoint quorum", *_PLURALS),
-    **_endings(Meaning.ADDRESS, "upstream", *_PLURALS),
-    **_endings(Meaning.HOST, "host hostname server fqdn"),
+    **{host + plural: Meaning.ADDRESS for host in _HOSTS.split() for plural in _PLURALS},
+    **_endings(Meaning.HOST, _HOSTS),
     **_endings(Meaning.PORT, "port", "number", "value"),
     **_endings(Meaning.CREDENTIAL, " ".join(secret_names.WORDS), "s", "file"),
     **_endings(Meaning.CREDENTIAL, "auth user username login", "s", "file"),
@@ -224,7 +225,7 @@ def key_named(name: str) -> Key:
         or _of_backing_service(name, words)
         or _of_other_name(words)
     )
-    return Key(name, words, *ending)
+    return Key(name, words, ending.meaning, ending.subject, ending.letters, ending.is_doubtful)
 
 
 def _of_exception(name: str, words: tuple[str, ...]) -> _Ending | None:
@@ -277,14 +278,22 @@ def _longest_ending(
     end = len(words)
     while end and words[end - 1] not in endings and may_follow(words[end - 1]):
         end -= 1
-    # An ending may be two words, as in `HOST_NAME`, or a part of one, as in `PGHOST`.
-    tail = "".join(words[:end][-2:])
-    letters = next((tail[start:] for start in range(len(tail)) if tail[start:] in endings), "")
+    letters = _longest_suffix("".join(words[:end][-2:]), endings)
     if not letters:
         return _Ending()
-    start = end - 1 if len(letters) <= len(words[end - 1]) else end - 2
-    # This is `pg` in `PGHOST`, but `g` in `GHOST`.
-    attached = "".join(words[start:end]).removesuffix(letters)
+    before, attached = _without_suffix(words[:end], letters)
     is_doubtful = attached not in ("", "mail", *CATEGORIES, *PRODUCTS)
-    subject = (*words[:start], *words_in(attached), *words[end:])
+    subject = (*before, *words_in(attached), *words[end:])
     return _Ending(endings[letters], subject, letters, is_doubtful)
+
+
+def _longest_suffix(letters: str, endings: Mapping[str, Meaning]) -> str:
+    """Return an ending or "". It may be two words, as in `HOST_NAME`, or a part, as in `PGHOST`."""
+    suffixes = (letters[start:] for start in range(len(letters)))
+    return next((suffix for suffix in suffixes if suffix in endings), "")
+
+
+def _without_suffix(words: tuple[str, ...], suffix: str) -> tuple[tuple[str, ...], str]:
+    """Return the whole words before a suffix, and the letters attached to it: `pg` in `PGHOST`."""
+    count = 1 if len(suffix) <= len(words[-1]) else 2
+    return words[:-count], "".join(words[-count:]).removesuffix(suffix)

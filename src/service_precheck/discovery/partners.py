@@ -133,12 +133,8 @@ def supplement(index: ServerIndex, address: Key, own: Connection) -> Supplement:
 def _or_libpq_password(login: Login, own: Connection, settings: Settings) -> Login:
     """Return a login with PGPASSWORD as its source, if a URL has a user but no other password."""
     user = own.user or login.user.value
-    if (
-        not (own.password_variable and user)
-        or own.password
-        or login.password
-        or login.password_file
-    ):
+    has_password = own.password or login.password or login.password_file
+    if has_password or not user or not own.password_variable:
         return login
     host = settings.values.get("PGHOST")
     is_for_host = not host or one_spelling(host) in {one_spelling(name) for name, _ in own.hosts}
@@ -174,18 +170,21 @@ class _Partners:
         if own.password or prefix is None:
             return Login()
         user = self._first([prefix], _USERS)
-        if own.user and user.source and user.value != own.user:
-            return Login()
-        if own.user:
-            user = Field()
+        if not own.user:
+            return self._with_password(user, prefix)
+        is_of_other_user = user.source and user.value != own.user
+        return Login() if is_of_other_user else self._with_password(Field(), prefix)
+
+    def _with_password(self, user: Field, prefix: Prefix) -> Login:
         value, source = self._first([prefix], _PASSWORDS + _PASSWORD_FILES)
         if not source:
+            # `MYSQL_PASSWORD=` says that the account has none, so the gate can still log in.
             empty = self._names(prefix, _PASSWORDS) if self._rules.allows_empty_password else []
             return Login(user, password_source=empty[0] if empty else "")
         doubts = tuple(self._doubts(prefix, source))
         if source in self._names(prefix, _PASSWORD_FILES):
-            return Login(user, NO_PASSWORD, value, source, doubts)
-        return Login(user, Password(value), "", source, doubts)
+            return Login(user, password_file=value, password_source=source, doubts=doubts)
+        return Login(user, password=Password(value), password_source=source, doubts=doubts)
 
     def database(self, *, has_own_password: bool) -> Field:
         """Return the database that the connection's own string lacks."""

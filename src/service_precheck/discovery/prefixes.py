@@ -10,8 +10,8 @@ partner's name starts with one of the address's prefixes. An address has up to t
 | `DB_READ_JDBC_URL` | `DB_READ_JDBC` | `DB_READ` | `DB` |
 | `DB_ANALYTICS_HOST` | `DB_ANALYTICS` | `DB_ANALYTICS` | `DB_ANALYTICS` |
 
-**A new word in this module sends passwords to further servers.** The words that only find hosts and
-ports are in `words.py` and `keys.py`.
+**A new word in this module sends passwords to further servers.** The words in `words.py` only
+decide whether a prefix names a backing service, so that `_ADDRESS_WORDS` can be left out.
 """
 
 from collections.abc import Iterator

@@ -20,7 +20,7 @@ CATEGORIES = {
     "cache": Category.CACHE,
 }
 # After these words, a name still means the server itself: `REDIS_CLUSTER` does, but `KAFKA_UI` does
-# not. A new word here finds more hosts and ports. Only `prefixes.py` shares passwords.
+# not. A new word finds more servers, but it does not give one host the login of another.
 _QUALIFIERS = {
     *("conn", "connect", "connection", "bootstrap", "cluster", "server", "service", "svc", "url"),
     *("config", "default", "main", "ha", "direct", "headless", "internal", "pool", "pooler"),

@@ -10,13 +10,15 @@ server `Speaks` passes from one attempt to the next:
 | state | the reply to this request | result | next state |
 |---|---|---|---|
 | `UNKNOWN` | ready, or a demand for credentials | step 2 | `AS_GUESSED` |
-| `UNKNOWN` | another protocol, or TLS | as plain `auto`, with a warning | `UNKNOWN` |
+| `UNKNOWN` | not ready, but an option may accept that | step 2 | `AS_GUESSED` |
+| `UNKNOWN` | another protocol or TLS (*) | as plain `auto`, with a warning | `UNKNOWN` |
 | `UNKNOWN` | MySQL's greeting | not ready | `MYSQL` |
 | `UNKNOWN` | any other, or a closed port | not ready | `UNKNOWN` |
 | `AS_GUESSED` | (no request) | step 2 | `AS_GUESSED` |
 | `MYSQL` | (no request) | not ready | `MYSQL` |
 
-The second row is "not ready", too, if the settings demand TLS, or an option needs the login.
+(*) A server that ignores PostgreSQL's request, but reacts to another, counts here, too. The result
+is "not ready" instead if the settings demand TLS, or an option needs the login.
 
 **2. The login.** If no setting names a database, the default one need not exist. If none shows
 where MongoDB has the user, it may be in the application's database, or in `admin`.
@@ -93,19 +95,18 @@ def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> V
         return None
     anonymous = _without_login(target)
     reply = _ask(anonymous, attempt)
-    if not (inference.is_demanding or wants_tls(target) or _is_mysql(attempt)):
-        # Any other server that answers is enough, too.
-        is_silent = reply.cause is Cause.NO_REPLY and not any(attempt.greetings)
-        if inference.is_assumed and is_silent and _reacts(target, attempt):
-            return _of_other_protocol(target, attempt, ready(reply.seen))
-        if reply.cause in _FOREIGN:
-            answer = lenient.probe(anonymous, attempt)
-            if not answer.ready:
-                return answer
-            # Behind a proxy, the right server may have started between the two connections.
-            reply = _ask(anonymous, attempt)
-            if reply.cause in _FOREIGN and not _is_mysql(attempt):
-                return _of_other_protocol(target, attempt, answer)
+    accepts_other_protocol = not (inference.is_demanding or wants_tls(target) or _is_mysql(attempt))
+    is_silent = reply.cause is Cause.NO_REPLY and not any(attempt.greetings)
+    if accepts_other_protocol and inference.is_assumed and is_silent and _reacts(target, attempt):
+        return _of_other_protocol(target, attempt, ready(reply.seen))
+    if accepts_other_protocol and reply.cause in _FOREIGN:
+        answer = lenient.probe(anonymous, attempt)
+        if not answer.ready:
+            return answer
+        # Behind a proxy, the right server may have started between the two connections.
+        reply = _ask(anonymous, attempt)
+        if reply.cause in _FOREIGN and not _is_mysql(attempt):
+            return _of_other_protocol(target, attempt, answer)
     if not _shows_protocol(reply, inference):
         return reply
     peer.speaks = Speaks.AS_GUESSED

@@ -71,10 +71,7 @@ class Builder:
             target = checked(target, template, self.variables)
             if self.probed:
                 check_for_probing(target, template, self.variables)
-            # An empty password counts, too, unless an option or a parameter has the secret.
-            expects_password = Place.PASSWORD in places or target.user or target.inference
-            is_empty = expects_password and not target.replace(user="").has_credentials()
-            if may_insert_password and (target.password or is_empty):
+            if may_insert_password and (target.password or _has_empty_password(target, places)):
                 return target.replace(is_password_inserted=True)
             return target
 
@@ -131,3 +128,11 @@ class Builder:
             advice = "write atleast(2, A, B, C)"
             raise invalid("atleast( needs a number first", advice, part=template.number.written)
         return int(number)
+
+
+def _has_empty_password(target: Target, places: set[Place]) -> bool:
+    """Return True if a target has a place for a password, but no secret there or anywhere else."""
+    expects_password = Place.PASSWORD in places or target.user or target.inference
+    # Without a password, a user may count as a token.
+    has_other_secret = target.replace(user="").has_credentials()
+    return bool(expects_password) and not has_other_secret
