@@ -63,6 +63,7 @@ LOGINS = {
     f"{PG} | DB_OPTIONS=a=b&sslmode=verify-full": f"{SHOP}#tls=require",
     f"{PG} | DB_SSL_CA=/ca": f"{SHOP}#tls=require#ca=/ca",
     f"{PG} | DB_SSLMODE=require | DB_SSLROOTCERT=/ca": f"{SHOP}#tls=require#ca=/ca#verify-ca",
+    f"{PG} | DB_SSL_CA=/ca | DB_SSL_REJECT_UNAUTHORIZED=false": f"{SHOP}#insecure",
     f"{PG} | DB_SSL=1 | DB_SSL_REJECT_UNAUTHORIZED=false": f"{SHOP}#insecure",
     f"{PG} | DB_SSL=false | DB_SSL_CA=/ca | DB_SSL_CIPHER=x": SHOP,
     f"{PG} | DB_SSLMODE=verify-full | DB_SSL_VERIFY=false": f"{SHOP}#tls=require",
@@ -212,7 +213,7 @@ def test_options_and_other_values(settings: str, options: str, expected: str) ->
         "arn:aws:secretsmanager:eu-west-1:123456789012:secret:db",
         *("projects/shop/secrets/db/versions/1", "gcp:secretmanager:db", "ssm:/shop/db"),
         *("db@azurekeyvault", "@Microsoft.KeyVault(SecretName=db)", "<path:shop/db#password>"),
-        "ENC[AES256_GCM,data:abcd]",
+        *("ENC[AES256_GCM,data:abcd]", "/etc/secrets/db", "secretref:db", "$file{/etc/db}"),
     ],
 )
 def test_a_reference_to_a_secret(reference: str) -> None:

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.discovery.tls_doubts import MAX_SETTINGS_FOR_HOST
+from service_precheck.discovery.tls_doubts import MAX_COMPARED_SETTINGS
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.options.security import wants_tls
 from service_precheck.targets.target import Target
@@ -32,6 +32,8 @@ DOUBTS = [
     (URL, "POSTGRES_HOST=db | POSTGRES_SSL=true"),
     (URL, "POSTGRES_HOST=db | POSTGRES_OPTIONS=channel_binding=require"),
     (f"DB_READ_HOST=copy:5432 | {LOGIN}", "DB_URL=postgres://db/shop?sslmode=require"),
+    (f"DB_READ_HOST=copy | {PG}", "DATABASE_URL=postgres://db/shop?sslmode=require"),
+    (PG, "ConnectionStrings__Shop=Host=db;Username=app;SSL Mode=VerifyFull"),
     (REDIS, "REDIS_TLS_URL=rediss://kv:6380"),
     (REDIS_URL, "SESSIONS=redis://kv?ssl=true"),
     # A setting with another prefix may demand TLS.
@@ -39,6 +41,14 @@ DOUBTS = [
     (URL, "DB_SSLMODE=verify-full"),
     (URL, "DB_OPTIONS=sslmode=require"),
     (URL, "DB_URL=postgres://${USER}@${HOST}/shop?sslmode=require"),
+    (URL, "DB_OPTIONS=channel_binding=require"),
+    (URL, "PG_SSL_ALLOW_SELF_SIGNED=true"),
+    (URL, "DB_SSLMODE=verify-full | DB_HOST=localhost"),
+    (URL, "DB_SSLMODE=verify-full | DB_SSL_HOST=pg.example"),
+    (f"{PG} | DB_SSLMODE=prefer", "PG_SSL=true"),
+    (f"{MYSQL} | DB_SSLMODE=required", "MYSQL_ATTR_SSL_CA=/ca.pem"),
+    (REDIS, "JAVA_OPTS=-Durl=jdbc:postgresql://db/shop -Dspring.redis.ssl=true"),
+    (REDIS, "REDIS_CONNECTION_TYPE=ssl"),
     (URL, "PGSSL=true"),
     (URL, "CONFIG=rails['db_sslmode'] = 'require'"),
     (URL, "SHOP_DB_SSL=true | SHOP_HOST=shop.example"),
@@ -52,6 +62,10 @@ DOUBTS = [
     ("MONGO_URL=mongodb://app:pw@db", "DB_TLS=true"),
     # The connection's own settings
     (PG, "DB_SSL_REJECT_UNAUTHORIZED=false"),
+    (PG, "DB_SSL_ALLOW_INVALID_CERTIFICATES=true"),
+    (PG, "DB_OPTIONS=ssl=false&sslmode=require"),
+    (MYSQL, "DB_OPTIONS=SSL Mode=VerifyFull"),
+    (f"{REDIS} | REDIS_SSL=false", "REDIS_URL=rediss://kv:${REDIS_PORT}"),
     (PG, "DB_OPTIONS=sslmode=require&channel_binding=require"),
     (PG, "DB_OPTIONS=sslmode=disable&require_auth=scram-sha-256"),
     (MYSQL, "DB_OPTIONS=allowPublicKeyRetrieval=false"),
@@ -62,7 +76,8 @@ DOUBTS = [
 # These settings cost no login.
 HARMLESS = [
     (PG, "DB_SSL=false | DB_SSL_CA=/ca.pem | PG_SSL=true"),
-    (PG, "DB_SSLMODE=prefer | PG_SSL=true"),
+    (f"{PG} | DB_SSLMODE=require", "PG_SSL=true"),
+    (URL, "PG_SSL_ALLOW_SELF_SIGNED=false | POSTGRES_SSL_DISABLE_HOST_VERIFICATION=false"),
     (PG, "DATABASE_URL=postgres://other/shop?sslmode=verify-full"),
     (PG, "CACHE_URL=rediss://db"),
     (PG, "MYSQL_ATTR_SSL_CA=/ca.pem | REDIS_TLS=true | SMTP_SSL_MODE=required | FORCE_SSL=true"),
@@ -73,6 +88,7 @@ HARMLESS = [
     (URL, "DB_SSL=false | DB_SSL_CA=/ca.pem | PG_SSLMODE=prefer | SQL_SSL_CERT="),
     (URL, "OTHER_URL=postgres://db:5433/shop?sslmode=verify-full"),
     (f"{URL}?sslmode=disable", "DB_SSL=true"),
+    (REDIS_URL, "REDIS_OPENSSL_VERIFY_MODE=none"),
     (REDIS_URL, "REDIS_TLS_URL=rediss://:pw@kv:6380"),
     (REDIS_URL, "BROKER_URL=amqp://mq | BROKER_USE_SSL=true | DB_SSL=true"),
     ("ES_HOST=a | ES_USER=app | ES_PASSWORD=pw", "DB_SSL=true"),
@@ -114,6 +130,24 @@ def test_an_option_that_needs_the_login() -> None:
     with pytest.raises(UsageError, match=r"DB_SSLMODE may demand TLS.*\)#tls=require"):
         nodes(settings, first(settings, "#role=primary"))
     assert logins(settings, first(settings, "#role=primary#tls=require"))
+
+
+@pytest.mark.parametrize(
+    "settings", [f"{STRICT_URL} | DATABASE_SSL_CIPHERS=HIGH", "KV=rediss://:pw@kv | KV_TLS_CRL=/a"]
+)
+def test_no_lax_advice_against_the_urls_own_mode(settings: str) -> None:
+    """Somebody in a hurry would copy it."""
+    for (target,) in both(settings):
+        (strict,) = re.findall(r"env\(\w+\)\S+", target.notes[0])
+        assert all(map(wants_tls, logins(settings, strict)))
+
+
+@pytest.mark.parametrize("options", ["#tls=maybe", "#tls#tls=false"])
+def test_an_invalid_switch_for_redis(options: str) -> None:
+    """It is one error about this option."""
+    with pytest.raises(UsageError) as caught:
+        nodes(REDIS_URL, first(REDIS_URL, options))
+    assert [error.option for error in caught.value.errors] == ["tls"]
 
 
 @pytest.mark.parametrize("connection", [URL, REDIS_URL])
@@ -165,7 +199,7 @@ def test_a_stale_url() -> None:
 
 def test_too_many_settings_for_one_host() -> None:
     """A demand cannot hide behind many others."""
-    others = (f"URL_{number}=postgres://db/a" for number in range(MAX_SETTINGS_FOR_HOST + 1))
+    others = (f"URL_{number}=postgres://db/a" for number in range(MAX_COMPARED_SETTINGS + 1))
     assert not logins(" | ".join((URL, *others)), first(URL))
 
 

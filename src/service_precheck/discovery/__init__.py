@@ -6,9 +6,12 @@
 | `choices` | which logins `auto#login` uses for one of these servers |
 | `named` | which server `env(NAME)` means |
 | `tls_doubts` | when other settings may protect a password better than a connection does |
-| `unassigned` | which settings may demand TLS, although they have another prefix |
+| `mentions` | which settings name the same server |
+| `unassigned` | which settings may demand TLS, whatever their prefixes are |
+| `parameters` | what the parameters in `DB_OPTIONS` would demand in a URL |
 | `logins` | the whole connection to which a setting belongs |
 | `partners` | which settings supply its user, password and database, and when that is unclear |
+| `placeholders` | which values only stand in for a password |
 | `tls` | what separate settings such as `DB_SSLMODE` demand |
 | `servers` | which kind of server a setting names, and its port |
 | `values` | which hosts a value contains |

@@ -11,28 +11,29 @@ from service_precheck.net.addresses import one_spelling
 
 from .keys import key_named
 from .logins import Server, has_login
+from .mentions import Mention, Mentions
 from .prefixes import prefixes_of
 from .search import Guess
 from .servers import ServerIndex
 from .settings import shown
-from .tls_doubts import MAX_SETTINGS_FOR_HOST, Mention, Servers
+from .tls_doubts import MAX_COMPARED_SETTINGS, server_with_doubt
 from .values import Skip
 
 # If more settings name one server, the others do not count for its login.
 MAX_SETTINGS = 20
 
 
-def logins_for(known: Servers, guess: Guess) -> list[tuple[Guess, Server]]:
+def logins_for(mentions: Mentions, guess: Guess) -> list[tuple[Guess, Server]]:
     """Return the logins to a server that `auto` has found: none, or one for each database.
 
     Each comes with its share of the guess's settings.
     """
-    servers = _logins(known, guess)
+    servers = _logins(mentions, guess)
     if not servers:
         return []
     doubts = tuple(_conflicts([server.connections[0] for server in servers]))
     best, *others = sorted(_preferring_strings(servers), key=_rank, reverse=True)
-    if _borrows_password(best.connections[0]) and _has_others(known.index, guess):
+    if _borrows_password(best.connections[0]) and _has_others(mentions.index, guess):
         doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
     if doubts:
         doubtful = [
@@ -52,14 +53,14 @@ def logins_for(known: Servers, guess: Guess) -> list[tuple[Guess, Server]]:
     return [(guess._replace(settings=rest), best), *shares]
 
 
-def parts_of(known: Servers, url: str, user: str, *, has_password: bool) -> Iterator[str]:
+def parts_of(mentions: Mentions, url: str, user: str, *, has_password: bool) -> Iterator[str]:
     """Yield the host variables that add nothing to a login with the string in the setting `url`.
 
     Many charts set `DB_HOST` only to build `DATABASE_URL` from it.
     """
-    strings = [mention for mention in known.mentions_in(url) if not mention.is_host_variable]
-    for name in known.near(strings)[:MAX_SETTINGS_FOR_HOST]:
-        for host in known.mentions_in(name):
+    strings = [mention for mention in mentions.in_setting(url) if not mention.is_host_variable]
+    for name in mentions.near(strings)[:MAX_COMPARED_SETTINGS]:
+        for host in mentions.in_setting(name):
             is_same_user = host.connection.user in ("", user)
             has_further_login = has_login(host.connection) and not has_password
             is_part = host.is_host_variable and any(_is_at(host, string) for string in strings)
@@ -76,12 +77,12 @@ def _is_at(host: Mention, string: Mention) -> bool:
     )
 
 
-def _logins(known: Servers, guess: Guess) -> list[Server]:
+def _logins(mentions: Mentions, guess: Guess) -> list[Server]:
     """Return a server for each setting of a guess that has a login."""
     servers = []
     for name in guess.settings[:MAX_SETTINGS]:
         with suppress(Skip, UsageError):
-            server = known.server_in(key_named(name))
+            server = server_with_doubt(mentions, key_named(name))
             at_guess = (_at(guess, connection) for connection in server.connections)
             if connections := [found for found in at_guess if found.hosts and has_login(found)]:
                 servers.append(server._replace(addresses=guess.addresses, connections=connections))

@@ -35,25 +35,12 @@ from service_precheck.net.addresses import host_port, one_spelling
 from . import tls
 from .keys import Key
 from .partners import LOGIN_RULES, supplement
+from .placeholders import is_placeholder
 from .search import connection_to
 from .servers import USUAL_DATABASES, ServerIndex, assuming
 from .settings import Settings, shown
 from .values import GENERAL_SCHEMES, Address, Skip, strings_in
 
-# The application, or a wrapper around it, replaces such a value before it logs in. A wrong password
-# could lock the account.
-_PLACEHOLDERS = (
-    r"""".*"|'.*'""",  # quotes, which `docker run --env-file` keeps
-    r".*\$\{\w.*\}.*|\$\(.*\)|\$[A-Z][A-Z_]+",  # ${NAME}, $(NAME), $NAME
-    r"<%.*%>|\{\{.*\}\}|%env\(.*\)%",  # templates
-    r"ENC[(\[].*[)\]]|\{cipher\}.*",  # encrypted by Jasypt, SOPS or Spring Cloud
-    r"([a-z][a-z\d+.-]*:)+//.*|file:/.*|/(var/)?run/secrets/.*",  # op://shop/db, file:///run/db
-    r"arn:aws[a-z-]*:.*|projects/[^/]+/secrets/.*",  # a secret's name at AWS or Google
-    r".*@azurekeyvault(\?.*)?|@Microsoft\.KeyVault\(.*\)",  # the same at Azure
-    r"(>>)?(vault|bao):.*#.*|<path:.*>",  # Bank-Vaults, Argo CD's plugin for Vault
-    r"(aws|gcp|azure)?[:-]?(secretsmanager|secretmanager|ssm|kms):.*",  # wrappers for these clouds
-    r"\$__[a-z]+\{.*\}",  # Grafana's $__file{PATH}
-)
 # The health checks and the queries of Elasticsearch and ClickHouse
 _ENDPOINT = r"/_|/ping\b|/replicas_status\b|[?&]query="
 _LONGER_VALUE = "the value contains more than this string"
@@ -62,14 +49,14 @@ _LONGER_VALUE = "the value contains more than this string"
 class Server(NamedTuple):
     """The addresses in a setting, and the connections to them, of which one must work.
 
-    names_its_mode: True if the value itself chooses a mode of TLS, as `?sslmode=disable` does.
+    own_mode: the mode of TLS that a string itself chooses, as `?sslmode=disable` does.
     tls_doubt: the reason from `tls_doubts.py` why the server must get no password, or "".
     """
 
     setting: str
     addresses: list[Address]
     connections: list[Connection]
-    names_its_mode: bool = False
+    own_mode: Tls = Tls.UNSPECIFIED
     tls_doubt: str = ""
 
 
@@ -88,18 +75,18 @@ def server_in(index: ServerIndex, key: Key, environment: Mapping[str, str]) -> S
         raise Skip("one login cannot be for several kinds of servers")
     if kind_of(value).format is Format.BARE and "://" not in value:
         connections = _for_hosts(key, addresses, environment)
-        names_its_mode = False
+        own_mode = Tls.UNSPECIFIED
     else:
         texts = [text.outline for text in reader.brokers_in(Text(value))] or strings_in(value)
         connections = [_for_string(text, addresses, environment) for text in texts]
-        names_its_mode = all(map(_names_its_mode, connections))
+        own_mode = min(map(_own_mode, connections))
     connections = [_with_partners(index, key, connection) for connection in connections]
     connections = [with_tls(index.settings, key, connection) for connection in connections]
-    return Server(key.name, addresses, connections, names_its_mode)
+    return Server(key.name, addresses, connections, own_mode)
 
 
-def _names_its_mode(connection: Connection) -> bool:
-    return connection.demands.tls is not Tls.UNSPECIFIED and not connection.demands.is_inherited
+def _own_mode(connection: Connection) -> Tls:
+    return Tls.UNSPECIFIED if connection.demands.is_inherited else connection.demands.tls
 
 
 def _for_hosts(
@@ -210,11 +197,12 @@ def _has_tls_port(address: Address) -> bool:
 
 def _with_partners(index: ServerIndex, key: Key, own: Connection) -> Connection:
     """Return the connection from a setting's value, with the fields that its partners supply."""
-    login, database, auth_source, sentinels, sources = supplement(index, key, own)
+    found = supplement(index, key, own)
+    login, sentinels, sources = found.login, found.sentinels, found.sources
     user, password = own.user or login.user.value, own.password or login.password
-    database_name = own.database or database.value
+    database_name = own.database or found.database.value
     primary_name = own.primary_name or sentinels.primary.value
-    parameters = {"authSource": auth_source.value} if auth_source.source else {}
+    parameters = {"authSource": found.auth_source.value} if found.auth_source.source else {}
     # A demand such as `?targetServerType=` needed only a user.
     supplied = (Remedy.USER,) if sources.user and sources.password else ()
     unsupported = [setting for setting in own.unsupported if setting.unless not in supplied]
@@ -243,7 +231,7 @@ def _placeholders(user: str, password: Password, database: str) -> Iterator[Unsu
         ("database", database, Remedy.DATABASE),
     )
     for field, text, remedy in fields:
-        if re.fullmatch("|".join(_PLACEHOLDERS), text):
+        if is_placeholder(text):
             yield doubt(f"the {field} is in quotes, or is only a placeholder", remedy)
 
 
@@ -251,18 +239,21 @@ def with_tls(settings: Settings, key: Key, own: Connection) -> Connection:
     """Return a connection with the demands of its separate TLS settings."""
     own_settings = tls.settings_of(settings, key, is_string=not own.is_inferred)
     found = tls.interpret(own_settings, own.demands.tls)
-    if not (found.names or found.unclear):
+    if not (found.names or found.unknown):
         return own
     connection = own._replace(
         scheme=scheme_over_tls(own.scheme),
         demands=own.demands.with_more(found.demands),
         sources=own.sources._replace(tls=found.names),
     )
-    if found.is_contradiction:
-        on, off = map(shown, found.unclear)
-        return with_tls_doubt(connection, f"{on} turns TLS on, but {off} turns it off")
-    if found.unclear:
-        problem = f"the gate does not understand the TLS setting {shown(found.unclear[0])}"
+    if found.contradiction:
+        on, off = map(shown, found.contradiction)
+        problem = f"{on} turns TLS on, but {off} turns it off"
+        return with_tls_doubt(
+            connection, f"{on} turns TLS both on and off" if on == off else problem
+        )
+    if found.unknown:
+        problem = f"the gate does not understand the TLS setting {shown(found.unknown[0])}"
         return with_tls_doubt(connection, problem)
     return connection
 

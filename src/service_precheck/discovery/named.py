@@ -16,10 +16,11 @@ from service_precheck.core.errors import UsageError
 
 from .keys import Key, key_named
 from .logins import Server, with_tls
+from .mentions import Mentions
 from .partners import LOGIN_RULES
 from .servers import ServerIndex
 from .settings import Settings
-from .tls_doubts import Servers
+from .tls_doubts import server_with_doubt
 from .values import Address, Skip
 from .words import names_scheme
 
@@ -41,7 +42,7 @@ def server_named(
         if not addresses:
             return _vault(settings, name)
         if not any(map(_is_endpoint, addresses)):
-            return Servers(index, environment).server_in(key, is_named=True)
+            return server_with_doubt(Mentions(index, environment), key, is_named=True)
     return None
 
 

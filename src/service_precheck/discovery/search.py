@@ -88,7 +88,7 @@ def _wanted(
     for host in (address.host for address in wanted):
         if host in ("0.0.0.0", "::"):
             raise Skip("it is an address to listen on")
-        if pod is not None and (_is_loopback(host) or host in pod or host.partition(".")[0] in pod):
+        if pod is not None and (is_loopback(host) or host in pod or host.partition(".")[0] in pod):
             raise Skip("it names this pod")
     return wanted[:MAX_ALTERNATIVES]
 
@@ -100,7 +100,8 @@ def _is_ignored(name: str, address: Address, patterns: tuple[str, ...]) -> bool:
     return any(fnmatchcase(text, glob) for glob in globs for text in texts)
 
 
-def _is_loopback(host: str) -> bool:
+def is_loopback(host: str) -> bool:
+    """Return True for `localhost` and its addresses."""
     if is_address(host):
         return host == "::1" or host.startswith("127.")
     return host.removesuffix(".") == "localhost"

@@ -10,6 +10,7 @@ prefix, as in `DB_OPTIONS=sslmode=require`. Then `interpret` sorts them by their
 | a switch | `SSL=true`, `TLS_DISABLED=false`, `SCHEME=https` | TLS with a verified certificate |
 | a file | `SSL_CA`, `TLS_CA_FILE`; `SSL_CERT` with `SSL_KEY` | the same, with that file |
 | a check | `SSL_VERIFY=false`, `TLS_INSECURE=true` | a switch or a file accepts any certificate |
+| a permission | `SSL_ALLOW_SELF_SIGNED=false` | TLS, if it is on, verifies the certificate |
 | unknown | `SSL_TRUSTSTORE`, `SSL=maybe` | the gate sends no password |
 
 The strictest mode or switch wins. But if one turns TLS off and another turns it on, the gate sends
@@ -17,11 +18,14 @@ no password. If all of them turn it off, the other settings do not count, becaus
 set them. Drivers disagree on whether a switch verifies the certificate, so it does unless a check
 turns that off.
 
+Alone, a permission that is on, or Node's `SSL_REJECT_UNAUTHORIZED=false`, is a *hint*. It demands
+nothing, but drivers turn TLS on for it.
+
 The patterns are texts, so that `re` compiles them only for an application with such settings.
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -39,9 +43,8 @@ class _Ending(Enum):
     SWITCH = auto()
     OFF_SWITCH = auto()
     CHECK = auto()
-    # With any value, this check turns TLS on in Node, PyMongo and kombu.
-    CHECK_OF_TLS = auto()
     NO_CHECK = auto()
+    PERMISSION = auto()
     CA = auto()
     CERT = auto()
     KEY = auto()
@@ -57,9 +60,14 @@ _ENDINGS = (
     # SSL_VERIFY, VERIFY_SSL, VERIFY_SERVER_CERTIFICATE
     (_Ending.CHECK, "(ssl|tls|openssl)?verify(ssl|tls|mode|(server)?(certs?|certificate)?)"),
     # SSL_REJECT_UNAUTHORIZED, SSL_CERT_REQS
-    (_Ending.CHECK_OF_TLS, "(ssl|tls|openssl)?(rejectunauthorized|certreqs)"),
+    (_Ending.CHECK, "(ssl|tls|openssl)?(rejectunauthorized|certreqs)"),
     # INSECURE, TLS_INSECURE_SKIP_VERIFY, SKIP_SSL_VERIFY
     (_Ending.NO_CHECK, "(ssl|tls)?(insecure|(insecure)?skipverify)|skip(ssl|tls)verify"),
+    # SSL_ALLOW_SELF_SIGNED, SSL_DISABLE_HOST_VERIFICATION, TRUST_SERVER_CERTIFICATE
+    (
+        _Ending.PERMISSION,
+        "(ssl|tls)?(allow|accept|disable|trust)(all|any|host|invalid|self|server).*",
+    ),
     # SSL_CA, CA_BUNDLE_PATH, SSLROOTCERT
     (_Ending.CA, "(ssl|tls)?((root)?ca(certs?|certificate|bundle)?|rootcert)(file|path)?"),
     # SSL_CERT, TLS_CLIENT_CERT_FILE
@@ -90,7 +98,7 @@ _SCHEME_ENDINGS = ("scheme", "schema", "proto", "protocol", "transport")
 # more likely for the shop's own port.
 _ENDING_FOR_CLIENT = "(use|enable|require)?(ssl|tls)(?!cert|key).*|ca.*"
 # `sslmode=require`, `--ssl-ca=/ca.pem` or `"verify": true`. The groups are the name and the value.
-_PARAMETER = r"""(?<![\w.-])([\w.-]{1,100})["'\]]* *[=:] *["']?(?=([^\s"'&;,}]{0,500}))"""
+_PARAMETER = r"""(?<![\w.-])([\w.-]{1,100})["'\]]* *[=:] *["']?(?=([^\s"'&;,}=]{0,500}))"""
 
 
 class TlsSetting(NamedTuple):
@@ -105,17 +113,43 @@ class SeparateTls(NamedTuple):
     """What some settings demand.
 
     names: the settings that demand it.
-    unclear: the settings that may demand more.
-    is_contradiction: True if the first two of these turn TLS on and off. Otherwise, we do not
-        understand them.
-    has_mode: True if a setting chooses a mode, even if that demands nothing.
+    unknown: the settings that may demand more.
+    hints: if nothing is demanded, the settings that may still turn TLS on.
+    contradiction: a setting that turns TLS on, and one that turns it off.
+    is_off: True if the settings turn TLS off, and none turns it on.
     """
 
     demands: Demands = Demands()
     names: tuple[str, ...] = ()
-    unclear: tuple[str, ...] = ()
-    is_contradiction: bool = False
-    has_mode: bool = False
+    unknown: tuple[str, ...] = ()
+    hints: tuple[str, ...] = ()
+    contradiction: tuple[str, str] | None = None
+    is_off: bool = False
+
+
+class _Effect(Enum):
+    """What one setting says, with its value."""
+
+    # A switch that is off counts as the mode OFF.
+    MODE = auto()
+    SWITCHES_ON = auto()
+    UNKNOWN_MODE = auto()
+    LAX_CHECK = auto()
+    STRICT_CHECK = auto()
+    PERMITS = auto()
+    FORBIDS = auto()
+    FILE = auto()
+    UNKNOWN = auto()
+    NONE = auto()
+
+
+class _Reading(NamedTuple):
+    """A setting with its effect. Only `MODE` has a `mode`."""
+
+    setting: TlsSetting
+    ending: _Ending
+    effect: _Effect
+    mode: Tls = Tls.UNSPECIFIED
 
 
 def settings_of(settings: Settings, address: Key, *, is_string: bool = False) -> list[TlsSetting]:
@@ -128,100 +162,106 @@ def settings_of(settings: Settings, address: Key, *, is_string: bool = False) ->
 
 def interpret(settings: Iterable[TlsSetting], own: Tls = Tls.UNSPECIFIED) -> SeparateTls:
     """Return what the TLS settings of one connection demand, if its address demands `own`."""
-    found = _Sorted(settings)
-    mode, has_mode = max([own, *found.modes.values()]), bool(found.modes)
-    if mode is Tls.OFF and not found.switches:
-        return SeparateTls(unclear=(*found.unknown_modes,), has_mode=has_mode)
-    unknown = (*found.unknown_modes, *found.unknown_others)
-    files = [setting.name for setting in found.files.values()]
-    tls = _demanded(mode, found)
+    readings = list(map(_read, settings))
+    mode = max([own, *(reading.mode for reading in readings)])
+    if mode is Tls.OFF and not _names(readings, _Effect.SWITCHES_ON):
+        return SeparateTls(unknown=_names(readings, _Effect.UNKNOWN_MODE), is_off=True)
+    files, odd_files = _files(readings)
+    file_names = tuple(setting.name for setting in files.values())
+    unknown = (*_names(readings, _Effect.UNKNOWN_MODE, _Effect.UNKNOWN), *odd_files)
+    tls = _demanded(mode, readings, files)
     if tls is Tls.UNSPECIFIED:
-        # For some drivers, a check or a file turns TLS on. Others ignore them.
-        unclear = (*unknown, *found.strict_checks, *found.checks_that_imply_tls, *files)
-        return SeparateTls(unclear=unclear, has_mode=has_mode)
-    ca, cert, key = map(found.path, _FILES)
-    demands = Demands(tls, ca, cert=cert, key=key)
-    names = (*found.modes, *found.switches, *files, *found.lax_checks, *found.strict_checks)
-    # If the address itself demands TLS, no switch can turn that off.
-    if found.turning_off and found.turning_on and own < Tls.ENCRYPTED:
-        pair = (found.turning_on[0], found.turning_off[0])
-        return SeparateTls(demands, names, pair, is_contradiction=True, has_mode=True)
-    return SeparateTls(demands, names, unknown, has_mode=has_mode)
+        # For some drivers, a strict check or a file turns TLS on. Others ignore them.
+        unknown += (*_names(readings, _Effect.STRICT_CHECK), *file_names)
+        hints = tuple(reading.setting.name for reading in readings if _is_hint(reading))
+        return SeparateTls(unknown=unknown, hints=hints)
+    ca, cert, key = (files[ending].value if ending in files else "" for ending in _FILES)
+    switches = _names(readings, _Effect.MODE, _Effect.SWITCHES_ON)
+    checks = _names(readings, _Effect.LAX_CHECK, _Effect.STRICT_CHECK, _Effect.FORBIDS)
+    return SeparateTls(
+        Demands(tls, ca, cert=cert, key=key),
+        names=(*switches, *file_names, *checks),
+        unknown=unknown,
+        # If the address itself demands TLS, no switch can turn that off.
+        contradiction=_contradiction(readings) if own < Tls.ENCRYPTED else None,
+    )
 
 
-class _Sorted:
-    """The names of some TLS settings, sorted into the kinds in the module's docstring."""
-
-    def __init__(self, settings: Iterable[TlsSetting]) -> None:
-        # A switch that is off counts as the mode OFF.
-        self.modes: dict[str, Tls] = {}
-        self.switches: list[str] = []
-        self.turning_on: list[str] = []
-        self.turning_off: list[str] = []
-        self.files: dict[_Ending, TlsSetting] = {}
-        self.lax_checks: list[str] = []
-        self.strict_checks: list[str] = []
-        self.checks_that_imply_tls: list[str] = []
-        self.unknown_modes: list[str] = []
-        self.unknown_others: list[str] = []
-        for setting in settings:
-            self._add(setting)
-        if (_Ending.CERT in self.files) != (_Ending.KEY in self.files):
-            # Alone, `SSL_CERT` often means the server's authority.
-            alone = self.files.pop(_Ending.CERT, None) or self.files.pop(_Ending.KEY)
-            self.unknown_others.append(alone.name)
-
-    def path(self, ending: _Ending) -> str:
-        """Return the path of a file, or "" if no setting names it."""
-        return self.files[ending].value if ending in self.files else ""
-
-    def _add(self, setting: TlsSetting) -> None:
-        ending = _ending_of(setting)
-        if ending in (_Ending.SWITCH, _Ending.OFF_SWITCH):
-            self._add_switch(setting, on_words=ON if ending is _Ending.SWITCH else OFF)
-        elif ending in (_Ending.CHECK, _Ending.CHECK_OF_TLS, _Ending.NO_CHECK):
-            is_lax = setting.value.lower() in (ON if ending is _Ending.NO_CHECK else OFF)
-            checks = self.lax_checks if is_lax else self.strict_checks
-            checks.append(setting.name)
-            if ending is _Ending.CHECK_OF_TLS:
-                self.checks_that_imply_tls.append(setting.name)
-        elif ending in _FILES and setting.value.startswith("/") and ending not in self.files:
-            self.files[ending] = setting
-        elif may_demand(setting.ending, setting.value):
-            self.unknown_others.append(setting.name)
-
-    def _add_switch(self, setting: TlsSetting, on_words: Sequence[str]) -> None:
-        name, word = setting.name, setting.value.lower().replace("_", "-")
-        if word in on_words:
-            self.switches.append(name)
-            self.turning_on.append(name)
-        elif word in _MODES or word in ON:
-            mode = _MODES.get(word, Tls.OFF)
-            # One setting may have several parameters.
-            self.modes[name] = max(mode, self.modes.get(name, Tls.OFF))
-            if mode is Tls.OFF:
-                self.turning_off.append(name)
-            elif mode >= Tls.ENCRYPTED:
-                self.turning_on.append(name)
-        else:
-            self.unknown_modes.append(name)
-
-
-def _ending_of(setting: TlsSetting) -> _Ending:
+def _read(setting: TlsSetting) -> _Reading:
     matches = (ending for ending, pattern in _ENDINGS if re.fullmatch(pattern, setting.ending))
-    return next(matches, _Ending.UNKNOWN)
+    ending, word = next(matches, _Ending.UNKNOWN), setting.value.lower().replace("_", "-")
+    match ending:
+        case _Ending.SWITCH | _Ending.OFF_SWITCH:
+            if word in (ON if ending is _Ending.SWITCH else OFF):
+                return _Reading(setting, ending, _Effect.SWITCHES_ON)
+            if word in _MODES or word in ON:
+                return _Reading(setting, ending, _Effect.MODE, _MODES.get(word, Tls.OFF))
+            effect = _Effect.UNKNOWN_MODE
+        case _Ending.CHECK:
+            effect = _Effect.LAX_CHECK if word in OFF else _Effect.STRICT_CHECK
+        case _Ending.NO_CHECK:
+            effect = _Effect.LAX_CHECK if word in ON else _Effect.STRICT_CHECK
+        case _Ending.PERMISSION if word in (*ON, *OFF):
+            effect = _Effect.PERMITS if word in ON else _Effect.FORBIDS
+        case _ if ending in _FILES and setting.value.startswith("/"):
+            effect = _Effect.FILE
+        case _:
+            effect = _Effect.UNKNOWN if may_demand(setting.ending, setting.value) else _Effect.NONE
+    return _Reading(setting, ending, effect)
 
 
-def _demanded(mode: Tls, found: _Sorted) -> Tls:
+def _is_hint(reading: _Reading) -> bool:
+    """Other checks do not count, because applications ship with `OPENSSL_VERIFY_MODE=none`."""
+    is_of_driver = reading.setting.ending.endswith(("rejectunauthorized", "certreqs"))
+    return reading.effect is _Effect.PERMITS or (
+        reading.effect is _Effect.LAX_CHECK and is_of_driver
+    )
+
+
+def _names(readings: list[_Reading], *effects: _Effect) -> tuple[str, ...]:
+    """Return the names of the settings with each of these effects, one effect after the other."""
+    return tuple(
+        reading.setting.name
+        for effect in effects
+        for reading in readings
+        if reading.effect is effect
+    )
+
+
+def _files(readings: list[_Reading]) -> tuple[dict[_Ending, TlsSetting], list[str]]:
+    """Return the file for each purpose, and the names of the settings whose purpose is unclear."""
+    files: dict[_Ending, TlsSetting] = {}
+    unclear = []
+    for setting, ending, effect, _ in readings:
+        if effect is _Effect.FILE and ending in files:
+            unclear.append(setting.name)
+        elif effect is _Effect.FILE:
+            files[ending] = setting
+    if (_Ending.CERT in files) != (_Ending.KEY in files):
+        # Alone, `SSL_CERT` often means the server's authority.
+        alone = files.pop(_Ending.CERT, None) or files.pop(_Ending.KEY)
+        unclear.append(alone.name)
+    return files, unclear
+
+
+def _demanded(mode: Tls, readings: list[_Reading], files: Collection[_Ending]) -> Tls:
     """Return the TLS for the strictest mode, together with the switches, files and checks."""
-    if mode >= Tls.ENCRYPTED and not (found.switches or found.strict_checks):
+    is_switched_on = _names(readings, _Effect.SWITCHES_ON)
+    is_strict = _names(readings, _Effect.STRICT_CHECK, _Effect.FORBIDS)
+    if mode >= Tls.ENCRYPTED and not (is_switched_on or is_strict):
         # With a CA file, libpq checks the chain even in the mode `require`.
-        return max(mode, Tls.VERIFIED_CA) if _Ending.CA in found.files else mode
-    is_on = mode >= Tls.ENCRYPTED or found.switches or (found.files and mode is not Tls.PREFERRED)
-    if not is_on:
+        return max(mode, Tls.VERIFIED_CA) if _Ending.CA in files else mode
+    if not (mode >= Tls.ENCRYPTED or is_switched_on or (files and mode is not Tls.PREFERRED)):
         return Tls.UNSPECIFIED
-    accepts_any_certificate = found.lax_checks and not found.strict_checks
+    accepts_any_certificate = _names(readings, _Effect.LAX_CHECK) and not is_strict
     return max(mode, Tls.ENCRYPTED if accepts_any_certificate else Tls.VERIFIED)
+
+
+def _contradiction(readings: list[_Reading]) -> tuple[str, str] | None:
+    on = [reading.setting.name for reading in readings if reading.mode >= Tls.ENCRYPTED]
+    on += _names(readings, _Effect.SWITCHES_ON)
+    off = [reading.setting.name for reading in readings if reading.mode is Tls.OFF]
+    return (on[0], off[0]) if on and off else None
 
 
 def _collect(settings: Settings, address: Key, *, is_string: bool) -> Iterator[TlsSetting]:
@@ -236,9 +276,10 @@ def _collect(settings: Settings, address: Key, *, is_string: bool) -> Iterator[T
         if not is_url and (setting := setting_for(key.name, words, value)):
             yield setting
         elif may_have_parameters:
-            for name, text in parameters_in(value, "ssl|tls|verify"):
+            for name, text in parameters_in(value):
                 letters = re.sub("[_-]", "", name.rpartition(".")[2].lower())
-                yield TlsSetting(key.name, letters, text)
+                if re.search("ssl|tls|verify", letters):
+                    yield TlsSetting(key.name, letters, text)
 
 
 def setting_for(name: str, ending: Sequence[str], value: str) -> TlsSetting | None:
@@ -253,12 +294,13 @@ def setting_for(name: str, ending: Sequence[str], value: str) -> TlsSetting | No
     return TlsSetting(name, letters, value) if is_about_tls(ending, value) else None
 
 
-def parameters_in(value: str, pattern: str = "") -> list[tuple[str, str]]:
-    """Return the names and values of the parameters in a text, if the name contains a pattern."""
+def parameters_in(value: str) -> list[tuple[str, str]]:
+    """Return the names and values of the parameters in a text, each pair once."""
     if "=" not in value and ":" not in value:
         return []
-    found = re.findall(_PARAMETER, value)
-    return [(name, text) for name, text in found if re.search(pattern, name.lower())]
+    # .NET writes this name with a space.
+    value = re.sub("(?i)ssl mode", "sslmode", value)
+    return list(dict.fromkeys(re.findall(_PARAMETER, value)))
 
 
 def is_about_tls(words: Sequence[str], value: str = "") -> bool:

@@ -1,4 +1,4 @@
-"""Find the settings that may demand TLS, but that no prefix assigns to a connection.
+"""Find the settings that may demand TLS, without knowing to which connection they belong.
 
 We cannot know every application's words. `MYSQL_ATTR_SSL_CA` belongs to `DB_HOST`, and `DB_SSLMODE`
 to `DATABASE_URL`. So this module asks only for which *kind* of server a setting may be:
@@ -7,11 +7,13 @@ to `DATABASE_URL`. So this module asks only for which *kind* of server a setting
 |---|---|---|
 | a product | `MYSQL_ATTR_SSL_CA`, `PGSSL` | that product |
 | only a category | `DB_SSLMODE`, `BROKER_USE_SSL` | each product of that category |
-| neither | `FORCE_SSL`, `SMTP_TLS` | no backing service |
+| only a database driver's parameter | `SSLMODE=require` | each database |
+| none of these | `FORCE_SSL`, `SMTP_TLS` | no backing service |
 
-A parameter counts like a setting whose name continues with the parameter's, as `-Dredis.ssl=true`
-in `JAVA_OPTS` does. `tls.py` then interprets the settings that have the same prefix together, so
-`DB_SSL=false` switches `DB_SSL_CA` off.
+The words up to that kind are the setting's *subject*, and the rest is its ending. A parameter
+counts like a setting whose name continues with the parameter's, as `-Dredis.ssl=true` in
+`JAVA_OPTS` does. `tls.py` interprets the endings with the same subject together, so `DB_SSL=false`
+switches `DB_SSL_CA` off.
 """
 
 import re
@@ -20,10 +22,11 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from service_precheck.catalogue.rows import Category, KnownService
-from service_precheck.connections.demands import TLS_SCHEMES, Tls
+from service_precheck.connections.demands import Tls
 
 from . import tls
 from .keys import Key, key_named
+from .parameters import is_tls_url
 from .prefixes import Prefix
 from .servers import ServerIndex
 from .words import CATEGORIES, product_named, words_in
@@ -34,13 +37,16 @@ _CATEGORIES = {
     **dict.fromkeys(("dbc", "odbc"), Category.DATABASE),
     **dict.fromkeys(("celery", "queue"), Category.QUEUE),
 }
+# The endings that name an authority: ATTR_SSL_CA, CA_CERT, SSLROOTCERT, TRUSTSTORE_PATH
+_AUTHORITY = ".*(ca|cacert|rootcert|truststore)(file|path)?"
 
 
-class UnassignedTls(NamedTuple):
-    """A setting that may demand TLS. `subject` has the words that show for which kind of server."""
+class TlsDemand(NamedTuple):
+    """A setting that may demand `ENCRYPTED` or `VERIFIED_CA` from the servers of its subject."""
 
     name: str
     subject: Prefix
+    tls: Tls
 
     def may_be_for(self, service: KnownService, address: Key) -> bool:
         """Return True if it may be for the server of this kind that the setting `address` names."""
@@ -55,51 +61,78 @@ class UnassignedTls(NamedTuple):
         return service.category in categories and not service.serves_http
 
 
-def unassigned_tls(index: ServerIndex) -> list[UnassignedTls]:
-    """Return the settings that may demand TLS, except for those that contain an address."""
+class _Assignment(NamedTuple):
+    """A setting or a parameter. For a parameter, `context` has the words of its setting."""
+
+    context: Prefix
+    words: Prefix
+    value: str
+
+
+def tls_demands_in(index: ServerIndex) -> list[TlsDemand]:
+    """Return the settings that may demand TLS. This leaves out the servers' own strings."""
     by_subject: dict[Prefix, list[tls.TlsSetting]] = defaultdict(list)
-    for name, value in sorted(index.settings.values.items()):
-        if index.readable(name):
-            continue
-        for words, own_words, text in _with_parameters(key_named(name), value):
-            subject, ending = _split(words, own_words, text)
-            if subject and (setting := tls.setting_for(name, ending, text)):
+    for name in sorted(index.settings.values):
+        for assignment in _assignments_in(index, key_named(name)):
+            subject, ending = _split(assignment)
+            if subject and (setting := tls.setting_for(name, ending, assignment.value)):
                 by_subject[subject].append(setting)
-    found = []
-    for subject, settings in by_subject.items():
-        separate = tls.interpret(settings)
-        if separate.demands.tls >= Tls.ENCRYPTED or separate.unclear:
-            found.append(UnassignedTls((*separate.unclear, *separate.names)[0], subject))
-    return found
+    demands = (_demand(subject, settings) for subject, settings in by_subject.items())
+    return [demand for demand in demands if demand]
 
 
-def _with_parameters(key: Key, value: str) -> Iterator[tuple[Prefix, Prefix, str]]:
-    """Yield a setting, and then its parameters: the words around each, its own, and its value."""
-    yield (), key.words, value
-    # The value may be a URL that the gate cannot read, such as `rediss://${HOST}`.
-    url = re.match(r"([\w+:-]{1,60})://", value)
-    scheme = url[1].lower() if url else ""
-    around = (*key.words, *words_in(scheme))
-    serves_http = key.backing_service and key.backing_service.serves_http
-    if scheme in TLS_SCHEMES and (scheme != "https" or serves_http):
-        yield around, ("tls",), "true"
-    for name, text in tls.parameters_in(value, "ssl|tls"):
-        yield around, words_in(name.removeprefix("-D")), text
+def _demand(subject: Prefix, settings: list[tls.TlsSetting]) -> TlsDemand | None:
+    separate = tls.interpret(settings)
+    names = (*separate.unknown, *separate.names, *separate.hints)
+    if not names:
+        return None
+    for name, ending, value in settings:
+        is_authority = name in names and re.fullmatch(_AUTHORITY, ending)
+        if is_authority or value.lower().startswith("verify"):
+            return TlsDemand(name, subject, Tls.VERIFIED_CA)
+    # Many drivers accept any certificate after `SSL=true`.
+    return TlsDemand(names[0], subject, Tls.ENCRYPTED)
 
 
-def _split(around: Prefix, own: Prefix, value: str) -> tuple[Prefix, Prefix]:
-    """Return the subject and the ending of a name. The subject is empty if it shows no kind."""
-    own = tuple(part for word in own for part in _parts_of(word))
-    last_kind = max((end for end, word in enumerate(own, 1) if _names_kind(word)), default=0)
-    subject, ending = (*around, *own[:last_kind]), own[last_kind:]
-    if not tls.is_about_tls(ending, value) and tls.is_about_tls(own, value):
+def _assignments_in(index: ServerIndex, key: Key) -> Iterator[_Assignment]:
+    value = index.settings.values[key.name]
+    parameters = [
+        (name.startswith("-"), words_in(name.removeprefix("-D")), text)
+        for name, text in tls.parameters_in(value)
+    ]
+    if index.readable(key.name):
+        # Only the other options in a value like that of JAVA_OPTS remain.
+        yield from (
+            _Assignment((), words, text) for is_option, words, text in parameters if is_option
+        )
+        return
+    yield _Assignment((), key.words, value)
+    # The value may be a URL that the gate cannot read.
+    scheme = re.match(r"[\w+:-]{1,60}(?=://)", value)
+    context = (*key.words, *words_in(scheme[0] if scheme else ""))
+    if is_tls_url(value, key) or value.lower() in ("ssl", "tls"):
+        yield _Assignment(context, ("tls",), "true")
+    yield from (_Assignment(context, words, text) for _, words, text in parameters)
+
+
+def _split(assignment: _Assignment) -> tuple[Prefix, Prefix]:
+    """Return the subject and the ending. The subject is empty if no word shows a kind of server."""
+    context, value = assignment.context, assignment.value
+    words = tuple(part for word in assignment.words for part in _parts_of(word))
+    cut = max((end for end, word in enumerate(words, 1) if _names_kind(word)), default=0)
+    subject, ending = (*context, *words[:cut]), words[cut:]
+    if cut and not tls.is_about_tls(ending, value) and tls.is_about_tls(words, value):
         # The kind comes last, as in `USE_SSL_FOR_DB`.
-        subject, ending = (*around, *own), tuple(word for word in own if not _names_kind(word))
+        return (*context, *words), tuple(word for word in words if not _names_kind(word))
     if any(map(_names_kind, subject)):
         return subject, ending
-    # Only the drivers of databases have this parameter with these values.
-    is_of_driver = "sslmode" in (*own, "".join(own)) and re.match("(?i)require|verify", value)
-    return ((*subject, "db"), ending) if is_of_driver else ((), ending)
+    return ((*subject, "db") if _is_mode_of_database(words, value) else ()), ending
+
+
+def _is_mode_of_database(words: Prefix, value: str) -> bool:
+    """Return True for `sslmode=require`, but not for `SMTP_SSL_MODE` or `SSL_MODE=letsencrypt`."""
+    is_sslmode = "sslmode" in words or words == ("ssl", "mode")
+    return is_sslmode and value.lower().startswith(("require", "verify"))
 
 
 def _parts_of(word: str) -> Prefix:

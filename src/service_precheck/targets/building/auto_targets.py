@@ -9,10 +9,10 @@ from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
 from service_precheck.discovery.choices import logins_for, parts_of
 from service_precheck.discovery.logins import Server
+from service_precheck.discovery.mentions import Mentions
 from service_precheck.discovery.search import Guess, search
 from service_precheck.discovery.servers import ServerIndex
 from service_precheck.discovery.settings import Settings, shown
-from service_precheck.discovery.tls_doubts import Servers
 from service_precheck.discovery.values import Address, Place
 from service_precheck.net.addresses import one_spelling
 from service_precheck.targets.auto import IGNORE, LOGIN
@@ -70,25 +70,25 @@ def discover(
     `has_timeout` means that the whole wait has a timeout, which replaces the default ones.
     """
     settings = Settings({**(files or {}), **environment})
-    known = Servers(ServerIndex(settings), settings.exact)
+    mentions = Mentions(ServerIndex(settings), settings.exact)
     targets = (leaf for node in written if not is_auto(node) for leaf in leaves(node))
-    explicit = {part for target in targets for part in _replaced_by(target, auto, known)}
-    found = search(known.index, auto[IGNORE], explicit, pod)
+    explicit = {part for target in targets for part in _replaced_by(target, auto, mentions)}
+    found = search(mentions.index, auto[IGNORE], explicit, pod)
     nodes = []
     for guess in found.guesses:
-        servers = logins_for(known, guess) if auto[LOGIN] else []
+        servers = logins_for(mentions, guess) if auto[LOGIN] else []
         built = [(share, _with_login(server, settings, environment)) for share, server in servers]
         for share, node in built or [(guess, login_targets.without_login(guess.addresses))]:
             nodes.append(_finished(node, share, auto, has_timeout))
     return Discovery(tuple(nodes), found.skipped, settings.service_links)
 
 
-def _replaced_by(target: Target, auto: Target, known: Servers) -> Iterable[Place | str]:
+def _replaced_by(target: Target, auto: Target, mentions: Mentions) -> Iterable[Place | str]:
     """Return the servers or the settings that a written target takes away from `auto`."""
     if auto[LOGIN] and target.inference:
         # Other settings may name further users or databases on the same server.
         names = target.inference.settings
-        parts = parts_of(known, names[0], target.login_user, has_password=target.has_password())
+        parts = parts_of(mentions, names[0], target.login_user, has_password=target.has_password())
         return (*names, *map(shown, parts))
     return [(one_spelling(host), port) for host, port in target.hosts]
 

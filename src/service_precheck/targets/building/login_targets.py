@@ -23,6 +23,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from service_precheck.catalogue.lookup import scheme_over_tls, service_named
+from service_precheck.catalogue.rows import KnownService
 from service_precheck.connections.connection import Connection, Failover, Remedy, Unsupported, doubt
 from service_precheck.connections.demands import Demands, Tls
 from service_precheck.core.errors import UsageError
@@ -34,6 +35,7 @@ from service_precheck.discovery.servers import USUAL_DATABASES
 from service_precheck.discovery.settings import shown
 from service_precheck.discovery.values import Address
 from service_precheck.net.addresses import host_port
+from service_precheck.targets import schemes
 from service_precheck.targets.groups import GroupKind, Node, leaves, map_leaves
 from service_precheck.targets.options.readiness import DATABASE
 from service_precheck.targets.options.security import (
@@ -47,9 +49,10 @@ from service_precheck.targets.options.security import (
     USER,
 )
 from service_precheck.targets.target import COMMON, Check, Form, Given, Inference, Target
-from service_precheck.targets.templates.template import OptionTemplate, Phrase, TargetTemplate
+from service_precheck.targets.templates.template import OptionTemplate, TargetTemplate
 
 from .connections import doubt_about, names_password, targets_for
+from .options import read_options
 from .single import for_connection, group_of, read_single, without_corrected_address, written_for
 from .variables import Variables
 
@@ -60,6 +63,10 @@ _COMMON = {option.name for option in COMMON}
 _OF_CONNECTION = {
     option.name for option in (DATABASE, TLS, CA, SERVER_NAME, INSECURE, *CREDENTIAL_OPTIONS)
 }
+_PASSWORD_OPTIONS = (
+    *("password-env", "password-file"),
+    *("sentinel-password", "sentinel-password-env", "sentinel-password-file"),
+)
 _TOKEN_OPTIONS = (TOKEN_FILE.name, "api-key-file")
 # The options that settle a doubt.
 _REMEDIES = {
@@ -157,28 +164,40 @@ def _alternative(
     if server.tls_doubt and _has_secret(connection, options):
         connection = with_tls_doubt(connection, server.tls_doubt)
     service = service_named(connection.scheme)
-    switch = next((option for option in options if option.name == TLS.name), None)
-    if switch and service and service.tls and service.category.is_backing_service:
-        # Redis and AMQP have a second scheme in place of `#tls`, but the user cannot write it here.
-        is_on = TLS.kind.read(variables.fill(switch.value or Phrase()).decoded())
-        connection = connection._replace(
-            scheme=scheme_over_tls(service.name) if is_on else service.name,
-            demands=connection.demands.with_more(Demands(Tls.VERIFIED)) if is_on else Demands(),
-            unsupported=tuple(
-                setting
-                for setting in connection.unsupported
-                if setting.unless is not Remedy.TLS_MODE
-            ),
-        )
-        options = [option for option in options if option is not switch]
+    has_tls_scheme = service and service.tls and service.category.is_backing_service
+    switches = [option for option in options if option.name == TLS.name]
+    if service and has_tls_scheme and switches:
+        connection = _with_tls_switch(connection, service, switches, variables)
+        options = [option for option in options if option not in switches]
     return _Alternative(connection, written_for(connection, options, variables))
+
+
+def _with_tls_switch(
+    connection: Connection,
+    service: KnownService,
+    switches: Sequence[OptionTemplate],
+    variables: Variables,
+) -> Connection:
+    """Apply `#tls` to Redis or AMQP. They have a second scheme for it, but `env(NAME)` has none."""
+    plain = schemes.built_in(service.name)
+    assert plain
+    given = read_options(switches, plain._replace(options=(TLS,)), variables)
+    is_on = (TLS.name, False) not in given
+    unsettled = (
+        reason for reason in connection.unsupported if reason.unless is not Remedy.TLS_MODE
+    )
+    return connection._replace(
+        scheme=scheme_over_tls(service.name) if is_on else service.name,
+        demands=connection.demands.with_more(Demands(Tls.VERIFIED)) if is_on else Demands(),
+        unsupported=tuple(unsettled),
+    )
 
 
 def _has_secret(connection: Connection, options: Sequence[OptionTemplate]) -> bool:
     """Return True if the settings or the options may supply a password or a token."""
     if connection.sources.password or connection.password_variable or connection.sentinel_password:
         return True
-    return any("password" in name or name in _TOKEN_OPTIONS for _, name, _ in options)
+    return any(option.name in (*_PASSWORD_OPTIONS, *_TOKEN_OPTIONS) for option in options)
 
 
 def for_server(
@@ -204,7 +223,7 @@ def for_server(
             return withholding(server, reason, common, is_variable=is_variable)
         case Reject(reason):
             advice = _way_to_log_in(server, reason, is_variable=is_variable)
-            raise UsageError(reason.error._replace(correction=advice))
+            raise UsageError(reason.error._replace(correction=f"{advice}; keep the other options"))
 
 
 def _request_in(options: Sequence[OptionTemplate]) -> Request:
@@ -240,8 +259,8 @@ def _logging_in(
     server: Server, alternatives: list[_Alternative], request: Request, validate: Validate
 ) -> Node:
     """Return the targets for `LogIn`."""
-    schemes = {connection.scheme for connection in server.connections}
-    is_assumed = schemes >= {service.name for service in USUAL_DATABASES}
+    possible = {connection.scheme for connection in server.connections}
+    is_assumed = possible >= {service.name for service in USUAL_DATABASES}
     nodes, errors = [], []
     for found, written in alternatives:
         connection = _outranked(found, written, request)
@@ -343,16 +362,21 @@ def _way_to_log_in(server: Server, reason: Unsupported, *, is_variable: bool) ->
     if is_variable and reason.unless in _REMEDIES:
         return f"to log in, write {variable}{_REMEDIES[reason.unless]}"
     if is_variable and reason.unless is Remedy.TLS_MODE and service and service.probe:
-        strict, lax = (
-            ("#tls=require", "#tls=prefer") if service.negotiates_tls else ("#tls", "#tls=false")
-        )
-        return (
-            f"to log in, write {variable}{strict} (add #ca=PATH for a private authority), "
-            f"or {variable}{lax} if the application does not require TLS"
-        )
+        return f"to log in, write {_targets_with_tls(variable, service, server.own_mode)}"
     path = "/DATABASE" if connection.database else ""
     target = f"{connection.scheme}://{host_port(address.host, address.port or 0)}{path}{LOGIN}"
     return f"to log in, write {target}, with the TLS options that it needs"
+
+
+def _targets_with_tls(variable: str, service: KnownService, own_mode: Tls) -> str:
+    """Return the strict target, and then the lax one, unless the server's own string forbids it."""
+    strict, lax = (
+        ("#tls=require", "#tls=prefer") if service.negotiates_tls else ("#tls", "#tls=false")
+    )
+    advice = f"{variable}{strict} (add #ca=PATH for a private authority, or #insecure for any)"
+    if own_mode >= Tls.ENCRYPTED:
+        return advice
+    return f"{advice}, or {variable}{lax} if the application does not require TLS"
 
 
 def _any_of(nodes: Sequence[Node]) -> Node:

@@ -1,0 +1,24 @@
+"""Recognise a value that the application, or a wrapper around it, replaces before it logs in.
+
+The server would count such a password as a wrong one, and might lock the account.
+"""
+
+import re
+
+_PLACEHOLDERS = (
+    r"""".*"|'.*'""",  # quotes, which `docker run --env-file` keeps
+    r".*\$\{\w.*\}.*|\$\(.*\)|\$[A-Z][A-Z_]+",  # ${NAME}, $(NAME), $NAME
+    r"<%.*%>|\{\{.*\}\}|%env\(.*\)%|\$[a-z_]+\{.*\}",  # templates, and Grafana's $__file{PATH}
+    r"ENC[(\[].*[)\]]|\{cipher\}.*",  # encrypted by Jasypt, SOPS or Spring Cloud
+    r"([a-z][a-z\d+.-]*:)+//.*",  # op://shop/db, sm://shop/db, file:///run/db
+    r"file:/.*|(/[\w.-]+)*/secrets/.*",  # the path of a file
+    r"arn:aws[a-z-]*:.*|projects/[^/]+/secrets/.*",  # a secret's name at AWS or Google
+    r".*@azurekeyvault(\?.*)?|@Microsoft\.KeyVault\(.*\)|secretref:.*",  # the same at Azure
+    r"(aws|gcp|azure)?[:-]?(secretsmanager|secretmanager|ssm|kms):.*",  # wrappers for these clouds
+    r"(>>)?(vault|bao):[^#]*#.*|<path:.*>",  # Bank-Vaults, and Argo CD's plugin for Vault
+)
+
+
+def is_placeholder(value: str) -> bool:
+    """Return True if a user, a password or a database only stands in for the real one."""
+    return bool(re.fullmatch("|".join(_PLACEHOLDERS), value))
