@@ -159,9 +159,9 @@ def assert_protects(target: Target, connection: Connection) -> None:
     if alone:
         assert protection(target) >= protection(alone[0])
     else:
-        # An unknown parameter such as Redis' `?ssl=true` can demand no more than verified TLS.
+        # An unknown parameter such as Redis' `?ssl=true` shows only that TLS is needed.
         assert re.search("(ssl|tls)=true", connection.parameters)
-        assert "name" in protection(target)
+        assert "encryption" in protection(target)
 
 
 @settings(max_examples=400)
