@@ -214,6 +214,7 @@ def test_options_and_other_values(settings: str, options: str, expected: str) ->
         *("projects/shop/secrets/db/versions/1", "gcp:secretmanager:db", "ssm:/shop/db"),
         *("db@azurekeyvault", "@Microsoft.KeyVault(SecretName=db)", "<path:shop/db#password>"),
         *("ENC[AES256_GCM,data:abcd]", "/etc/secrets/db", "secretref:db", "$file{/etc/db}"),
+        "op://shop/db\n",
     ],
 )
 def test_a_reference_to_a_secret(reference: str) -> None:

@@ -76,7 +76,7 @@ DOUBTS = [
 # These settings cost no login.
 HARMLESS = [
     (PG, "DB_SSL=false | DB_SSL_CA=/ca.pem | PG_SSL=true"),
-    (f"{PG} | DB_SSLMODE=require", "PG_SSL=true"),
+    (f"{PG} | DB_SSLMODE=require", "PG_SSL=true | SQL_SSL_REPLICA=true"),
     (URL, "PG_SSL_ALLOW_SELF_SIGNED=false | POSTGRES_SSL_DISABLE_HOST_VERIFICATION=false"),
     (PG, "DATABASE_URL=postgres://other/shop?sslmode=verify-full"),
     (PG, "CACHE_URL=rediss://db"),

@@ -11,7 +11,7 @@
 | `parameters` | what the parameters in `DB_OPTIONS` would demand in a URL |
 | `logins` | the whole connection to which a setting belongs |
 | `partners` | which settings supply its user, password and database, and when that is unclear |
-| `placeholders` | which values only stand in for a password |
+| `placeholders` | which values only refer to a password |
 | `tls` | what separate settings such as `DB_SSLMODE` demand |
 | `servers` | which kind of server a setting names, and its port |
 | `values` | which hosts a value contains |

@@ -14,7 +14,8 @@ A name has an *ending*, which gives the value's meaning. The words around the en
 `key_named` tries these steps, and the first that fits decides:
 
 1. A few names are exceptions, such as nginx's `proxy_pass`.
-2. The name ends with a word in `_ENDINGS`. Only a number may follow it.
+2. The name ends with a word in `_ENDINGS`. Only a number may follow it. Unless that makes it an
+   address or a port, a name with `passw` or `secretvalue` anywhere in it is a CREDENTIAL.
 3. The name is a backing service's address in a rarer form, such as `DB_CONN` or `DB_HOST_READ`.
 4. The name has a word like `label` anywhere, so its value is only another name.
 

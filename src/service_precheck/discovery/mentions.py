@@ -35,7 +35,6 @@ from .values import Address, Place, Skip
 class Mention(NamedTuple):
     """One connection in a setting. `services` has the kinds of server that it may lead to."""
 
-    setting: str
     connection: Connection
     services: frozenset[KnownService]
     places: frozenset[Place]
@@ -80,7 +79,7 @@ class Mentions:
                 connection = with_tls_doubt(connection, server.tls_doubt)
             places, services = _places_and_services(connection, server.addresses)
             is_host_variable = is_host and connection.is_inferred
-            mentions.append(Mention(server.setting, connection, services, places, is_host_variable))
+            mentions.append(Mention(connection, services, places, is_host_variable))
         return mentions
 
     def in_setting(self, name: str) -> list[Mention]:

@@ -63,7 +63,7 @@ LOGIN_RULES = {
 
 
 class Field(NamedTuple):
-    """A value and the name of the partner that has it. Both are "" if there is no such partner."""
+    """A value and the name of the partner that has it. Both are "" without such a partner."""
 
     value: str = ""
     source: str = ""

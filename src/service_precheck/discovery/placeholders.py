@@ -20,5 +20,6 @@ _PLACEHOLDERS = (
 
 
 def is_placeholder(value: str) -> bool:
-    """Return True if a user, a password or a database only stands in for the real one."""
-    return bool(re.fullmatch("|".join(_PLACEHOLDERS), value))
+    """Return True if a user, a password or a database only refers to the real one."""
+    # A block in YAML ends with a line break.
+    return bool(re.fullmatch("|".join(_PLACEHOLDERS), value.removesuffix("\n")))

@@ -15,8 +15,8 @@ So a server gets a `tls_doubt`, and then no password, in three cases:
 Cases 2 and 3 do not apply to `env(NAME)` with a string that names its own mode of TLS, because the
 user has chosen that string.
 
-A doubt never raises the demands. If it did, a stale URL would make the gate wait for TLS that a
-healthy server lacks.
+A doubt alone never makes the gate wait for TLS, because a stale URL would then keep a healthy
+application down. Only the user's own TLS option can end it; see `logins.with_tls_doubt`.
 """
 
 import re

@@ -38,7 +38,7 @@ _CATEGORIES = {
     **dict.fromkeys(("celery", "queue"), Category.QUEUE),
 }
 # The endings that name an authority: ATTR_SSL_CA, CA_CERT, SSLROOTCERT, TRUSTSTORE_PATH
-_AUTHORITY = ".*(ca|cacert|rootcert|truststore)(file|path)?"
+_AUTHORITY = ".*((?<!repli)ca|cacert|rootcert|truststore)(file|path)?"
 
 
 class TlsDemand(NamedTuple):

@@ -1,8 +1,8 @@
 """Build the stand-in for a target whose variable is unset, or has a value that the gate cannot use.
 
 With `#on-timeout=start`, such a value must not keep the application down. `own_errors.py` has
-already made sure that the user has not typed the error. The stand-in fails at once and for good, so
-the gate skips it, and the rest of its group keeps its meaning.
+already made sure that the user has not typed the error. The stand-in fails at once and permanently,
+so the gate skips it, and the rest of its group keeps its meaning.
 
 The value may be a secret, and most errors quote their input. So the stand-in's warning only names
 the variables, and shows how to see the error.
