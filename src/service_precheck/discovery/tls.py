@@ -10,7 +10,7 @@ prefix, as in `DB_OPTIONS=sslmode=require`. Then `interpret` sorts them by their
 | a switch | `SSL=true`, `TLS_DISABLED=false`, `SCHEME=https` | TLS with a verified certificate |
 | a file | `SSL_CA`, `TLS_CA_FILE`; `SSL_CERT` with `SSL_KEY` | the same, with that file |
 | a check | `SSL_VERIFY=false`, `TLS_INSECURE=true` | a switch or a file accepts any certificate |
-| a permission | `SSL_ALLOW_SELF_SIGNED=false` | TLS, if it is on, verifies the certificate |
+| a permission | `SSL_ALLOW_SELF_SIGNED=false` | unknown, if TLS accepts any certificate |
 | unknown | `SSL_TRUSTSTORE`, `SSL=maybe` | the gate sends no password |
 
 The strictest mode or switch wins. But if one turns TLS off and another turns it on, the gate sends
@@ -51,6 +51,7 @@ class _Ending(Enum):
     UNKNOWN = auto()
 
 
+_AUTHORITY = "(ssl|tls)?((root)?ca(certs?|certificate|bundle)?|rootcert)(file|path)?"
 _ENDINGS = (
     # SSL, USE_TLS, TLS_ENABLED, SSLMODE
     (_Ending.SWITCH, "(use|enable|require|force)?(ssl|tls|https|amqps)(enabled?|required?|mode)?"),
@@ -69,7 +70,7 @@ _ENDINGS = (
         "(ssl|tls)?(allow|accept|disable|trust)(all|any|host|invalid|self|server).*",
     ),
     # SSL_CA, CA_BUNDLE_PATH, SSLROOTCERT
-    (_Ending.CA, "(ssl|tls)?((root)?ca(certs?|certificate|bundle)?|rootcert)(file|path)?"),
+    (_Ending.CA, _AUTHORITY),
     # SSL_CERT, TLS_CLIENT_CERT_FILE
     (_Ending.CERT, "(ssl|tls)(client)?cert(file|path)?"),
     # SSL_KEY, TLS_CLIENT_KEY_FILE
@@ -98,7 +99,11 @@ _SCHEME_ENDINGS = ("scheme", "schema", "proto", "protocol", "transport")
 # more likely for the shop's own port.
 _ENDING_FOR_CLIENT = "(use|enable|require)?(ssl|tls)(?!cert|key).*|ca.*"
 # `sslmode=require`, `--ssl-ca=/ca.pem` or `"verify": true`. The groups are the name and the value.
-_PARAMETER = r"""(?<![\w.-])([\w.-]{1,100})["'\]]* *[=:] *["']?(?=([^\s"'&;,}=]{0,500}))"""
+# The scheme of a URL is not a parameter.
+_PARAMETER = (
+    r"(?<![\w.-])([\w.-]{1,100})"
+    r"""["'\]]* *[=:](?!//) *["']?(?=([^\s"'&;,}=]{0,500}))"""
+)
 
 
 class TlsSetting(NamedTuple):
@@ -175,9 +180,11 @@ def interpret(settings: Iterable[TlsSetting], own: Tls = Tls.UNSPECIFIED) -> Sep
         unknown += (*_names(readings, _Effect.STRICT_CHECK), *file_names)
         hints = tuple(reading.setting.name for reading in readings if _is_hint(reading))
         return SeparateTls(unknown=unknown, hints=hints)
+    if tls < Tls.VERIFIED:
+        unknown += _names(readings, _Effect.FORBIDS)
     ca, cert, key = (files[ending].value if ending in files else "" for ending in _FILES)
     switches = _names(readings, _Effect.MODE, _Effect.SWITCHES_ON)
-    checks = _names(readings, _Effect.LAX_CHECK, _Effect.STRICT_CHECK, _Effect.FORBIDS)
+    checks = _names(readings, _Effect.LAX_CHECK, _Effect.STRICT_CHECK)
     return SeparateTls(
         Demands(tls, ca, cert=cert, key=key),
         names=(*switches, *file_names, *checks),
@@ -185,6 +192,13 @@ def interpret(settings: Iterable[TlsSetting], own: Tls = Tls.UNSPECIFIED) -> Sep
         # If the address itself demands TLS, no switch can turn that off.
         contradiction=_contradiction(readings) if own < Tls.ENCRYPTED else None,
     )
+
+
+def asks_to_verify(setting: TlsSetting) -> bool:
+    """Return True for a strict check or mode, and for an authority, even in `ATTR_SSL_CA`."""
+    is_mode = setting.value.lower().startswith("verify")
+    names_authority = re.search(f"(?<!repli){_AUTHORITY}$|truststore", setting.ending)
+    return is_mode or bool(names_authority) or _read(setting).effect is _Effect.STRICT_CHECK
 
 
 def _read(setting: TlsSetting) -> _Reading:
@@ -247,7 +261,7 @@ def _files(readings: list[_Reading]) -> tuple[dict[_Ending, TlsSetting], list[st
 def _demanded(mode: Tls, readings: list[_Reading], files: Collection[_Ending]) -> Tls:
     """Return the TLS for the strictest mode, together with the switches, files and checks."""
     is_switched_on = _names(readings, _Effect.SWITCHES_ON)
-    is_strict = _names(readings, _Effect.STRICT_CHECK, _Effect.FORBIDS)
+    is_strict = _names(readings, _Effect.STRICT_CHECK)
     if mode >= Tls.ENCRYPTED and not (is_switched_on or is_strict):
         # With a CA file, libpq checks the chain even in the mode `require`.
         return max(mode, Tls.VERIFIED_CA) if _Ending.CA in files else mode

@@ -138,5 +138,6 @@ def _is_other_owner(mentions: Mentions, name: str, demand: TlsDemand, own: list[
         is_host = bool(re.fullmatch(r"[\w.-]+", host))
         is_other = is_host and labels.isdisjoint(own_labels) and {*demand.subject} <= {*key.subject}
     # Many applications keep `DB_HOST=localhost` from their example, although they use a URL.
-    is_leftover = all(map(is_loopback, labels)) and not any(map(is_loopback, own_labels))
+    is_only_local = all(map(is_loopback, labels)) and not any(map(is_loopback, own_labels))
+    is_leftover = is_only_local and len(key.subject) == 1
     return is_other and not is_leftover

@@ -37,8 +37,8 @@ _CATEGORIES = {
     **dict.fromkeys(("dbc", "odbc"), Category.DATABASE),
     **dict.fromkeys(("celery", "queue"), Category.QUEUE),
 }
-# The endings that name an authority: ATTR_SSL_CA, CA_CERT, SSLROOTCERT, TRUSTSTORE_PATH
-_AUTHORITY = ".*((?<!repli)ca|cacert|rootcert|truststore)(file|path)?"
+# These belong to the ending even before the kind, as in `ENABLE_DATABASE_SSL`.
+_VERBS = ("disable", "enable", "force", "no", "require", "skip", "use", "verify")
 
 
 class TlsDemand(NamedTuple):
@@ -86,10 +86,9 @@ def _demand(subject: Prefix, settings: list[tls.TlsSetting]) -> TlsDemand | None
     names = (*separate.unknown, *separate.names, *separate.hints)
     if not names:
         return None
-    for name, ending, value in settings:
-        is_authority = name in names and re.fullmatch(_AUTHORITY, ending)
-        if is_authority or value.lower().startswith("verify"):
-            return TlsDemand(name, subject, Tls.VERIFIED_CA)
+    for setting in settings:
+        if setting.name in names and tls.asks_to_verify(setting):
+            return TlsDemand(setting.name, subject, Tls.VERIFIED_CA)
     # Many drivers accept any certificate after `SSL=true`.
     return TlsDemand(names[0], subject, Tls.ENCRYPTED)
 
@@ -120,8 +119,9 @@ def _split(assignment: _Assignment) -> tuple[Prefix, Prefix]:
     context, value = assignment.context, assignment.value
     words = tuple(part for word in assignment.words for part in _parts_of(word))
     cut = max((end for end, word in enumerate(words, 1) if _names_kind(word)), default=0)
-    subject, ending = (*context, *words[:cut]), words[cut:]
-    if cut and not tls.is_about_tls(ending, value) and tls.is_about_tls(words, value):
+    subject = (*context, *(word for word in words[:cut] if word not in _VERBS))
+    ending = (*(word for word in words[:cut] if word in _VERBS), *words[cut:])
+    if cut and not tls.is_about_tls(words[cut:], value) and tls.is_about_tls(words, value):
         # The kind comes last, as in `USE_SSL_FOR_DB`.
         return (*context, *words), tuple(word for word in words if not _names_kind(word))
     if any(map(_names_kind, subject)):
