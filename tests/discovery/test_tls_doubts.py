@@ -51,6 +51,8 @@ DOUBTS = [
     (REDIS, "REDIS_CONNECTION_TYPE=ssl"),
     (f"{PG} | DB_SSLMODE=require", "PG_SSL_REJECT_UNAUTHORIZED=true"),
     (f"{PG} | DB_SSLMODE=require", "PG_SSL_CA_BUNDLE=/ca.pem"),
+    (f"APP_{URL}", "APP_DB_SSLMODE=require | APP_DB_HOST=localhost"),
+    (URL, "POSTGRES_DB_SSL=true | POSTGRES_DB_HOST=localhost"),
     (URL, "DISABLE_DB_SSL=false"),
     (URL, "PGSSL=true"),
     (URL, "CONFIG=rails['db_sslmode'] = 'require'"),

@@ -10,7 +10,7 @@ prefix, as in `DB_OPTIONS=sslmode=require`. Then `interpret` sorts them by their
 | a switch | `SSL=true`, `TLS_DISABLED=false`, `SCHEME=https` | TLS with a verified certificate |
 | a file | `SSL_CA`, `TLS_CA_FILE`; `SSL_CERT` with `SSL_KEY` | the same, with that file |
 | a check | `SSL_VERIFY=false`, `TLS_INSECURE=true` | a switch or a file accepts any certificate |
-| a permission | `SSL_ALLOW_SELF_SIGNED=false` | unknown, if TLS accepts any certificate |
+| a permission | `SSL_ALLOW_SELF_SIGNED=false` | unknown, if TLS does not verify the name |
 | unknown | `SSL_TRUSTSTORE`, `SSL=maybe` | the gate sends no password |
 
 The strictest mode or switch wins. But if one turns TLS off and another turns it on, the gate sends

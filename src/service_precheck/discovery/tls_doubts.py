@@ -32,6 +32,7 @@ from .prefixes import prefixes_of
 from .search import is_loopback
 from .settings import shown
 from .unassigned import TlsDemand
+from .words import CATEGORIES, product_named
 
 # Comparing more settings with one connection would take too long. More are a doubt, too.
 MAX_COMPARED_SETTINGS = 100
@@ -118,26 +119,33 @@ def _is_of_other_server(
         # `REDIS` is a shorter form of both `REDIS_CACHE` and `CACHE_REDIS`.
         is_shorter_form = own_words.issuperset(words[:end])
         for name in () if is_shorter_form else mentions.with_prefix(words[:end]):
-            if _is_other_owner(mentions, name, demand, own):
+            is_owner = _is_other_owner(mentions, name, demand, own)
+            if is_owner and not _is_leftover(mentions, name, key, own):
                 return True
     return False
+
+
+def _is_leftover(mentions: Mentions, name: str, key: Key, own: list[Mention]) -> bool:
+    """Return True for `DB_HOST=localhost`, which applications keep although they use a URL.
+
+    A word such as `REPORTS`, which our own address `key` lacks, shows a real second server.
+    """
+    further = set(key_named(name).subject) - set(key.subject)
+    if not all(word in CATEGORIES or product_named(word) for word in further):
+        return False
+    is_local = [is_loopback(host) for host, _ in mentions.index.places(name)]
+    is_own_local = any(is_loopback(label) for mention in own for label in mention.labels)
+    return bool(is_local) and all(is_local) and not is_own_local
 
 
 def _is_other_owner(mentions: Mentions, name: str, demand: TlsDemand, own: list[Mention]) -> bool:
     """Return True if the address `name` is that of another server, for which the demand may be."""
     key, others = key_named(name), mentions.in_setting(name)
-    own_labels = {label for mention in own for label in mention.labels}
     if others:
-        labels = {label for other in others for label in other.labels}
         is_same = any(other.has_same_server(mention) for other in others for mention in own)
-        is_other = _is_of_kind(demand, key, others) and not is_same
-    else:
-        # Nothing shows the kind of server at `DB_REPORTS_HOST`, but `DB_REPORTS_SSL` belongs to it.
-        host = mentions.index.settings.values[name].lower()
-        labels = {first_label(host)}
-        is_host = bool(re.fullmatch(r"[\w.-]+", host))
-        is_other = is_host and labels.isdisjoint(own_labels) and {*demand.subject} <= {*key.subject}
-    # Many applications keep `DB_HOST=localhost` from their example, although they use a URL.
-    is_only_local = all(map(is_loopback, labels)) and not any(map(is_loopback, own_labels))
-    is_leftover = is_only_local and len(key.subject) == 1
-    return is_other and not is_leftover
+        return _is_of_kind(demand, key, others) and not is_same
+    # Nothing shows the kind of server at `DB_REPORTS_HOST`, but `DB_REPORTS_SSL` belongs to it.
+    host = mentions.index.settings.values[name].lower()
+    if not re.fullmatch(r"[\w.-]+", host) or not set(demand.subject) <= set(key.subject):
+        return False
+    return all(first_label(host) not in mention.labels for mention in own)
