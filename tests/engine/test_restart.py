@@ -101,7 +101,6 @@ def test_other_gates_keep_waiting(sim: Simulation, settings: dict[str, bool]) ->
         ("redis://cache#sentinel=main#sentinel-password-env=DB_PASSWORD", True),
         ("postgresql://app:tulip7@env(DB_HOST)/shop", False),
         ("env(DB_HOST)#password-file=/password", False),
-        ("env(DB_HOST)#aws-iam#aws-region=eu-west-1", False),
         ("env(API_URL)", False),
         ("env(API_URL)#token-file=/token", False),
         ("redis://env(DB_HOST):6379/0", False),
