@@ -61,6 +61,8 @@ LOGINS = {
     f"{PG} | PGSSLMODE=verify-full": f"{SHOP}#tls=require",
     f"{PG} | DB_SSL_MODE=REQUIRED": f"{SHOP}#insecure",
     f"{PG} | DB_OPTIONS=a=b&sslmode=verify-full": f"{SHOP}#tls=require",
+    f"{PG} | DB_OPTIONS=sslmode=require&sslrootcert=//ca":
+        f"{SHOP}#tls=require#ca=//ca#verify-ca",
     f"{PG} | DB_SSL_CA=/ca": f"{SHOP}#tls=require#ca=/ca",
     f"{PG} | DB_SSLMODE=require | DB_SSLROOTCERT=/ca": f"{SHOP}#tls=require#ca=/ca#verify-ca",
     f"{PG} | DB_SSL_CA=/ca | DB_SSL_REJECT_UNAUTHORIZED=false": f"{SHOP}#insecure",

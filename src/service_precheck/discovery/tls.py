@@ -102,7 +102,7 @@ _ENDING_FOR_CLIENT = "(use|enable|require)?(ssl|tls)(?!cert|key).*|ca.*"
 # The scheme of a URL is not a parameter.
 _PARAMETER = (
     r"(?<![\w.-])([\w.-]{1,100})"
-    r"""["'\]]* *[=:](?!//) *["']?(?=([^\s"'&;,}=]{0,500}))"""
+    r"""["'\]]* *(?:=|:(?!//)) *["']?(?=([^\s"'&;,}=]{0,500}))"""
 )
 
 
