@@ -225,11 +225,11 @@ def _read(setting: TlsSetting) -> _Reading:
 
 
 def _is_hint(reading: _Reading) -> bool:
-    """Other checks do not count, because applications ship with `OPENSSL_VERIFY_MODE=none`."""
-    is_of_driver = reading.setting.ending.endswith(("rejectunauthorized", "certreqs"))
-    return reading.effect is _Effect.PERMITS or (
-        reading.effect is _Effect.LAX_CHECK and is_of_driver
-    )
+    """Return True for a setting that only accepts more certificates, but may turn TLS on."""
+    if reading.effect is _Effect.LAX_CHECK:
+        # Other checks do not count, because applications ship with `OPENSSL_VERIFY_MODE=none`.
+        return reading.setting.ending.endswith(("rejectunauthorized", "certreqs"))
+    return reading.effect is _Effect.PERMITS
 
 
 def _names(readings: list[_Reading], *effects: _Effect) -> tuple[str, ...]:

@@ -95,15 +95,12 @@ def _demand(subject: Prefix, settings: list[tls.TlsSetting]) -> TlsDemand | None
 
 def _assignments_in(index: ServerIndex, key: Key) -> Iterator[_Assignment]:
     value = index.settings.values[key.name]
-    parameters = [
-        (name.startswith("-"), words_in(name.removeprefix("-D")), text)
-        for name, text in tls.parameters_in(value)
-    ]
+    parameters = tls.parameters_in(value)
     if index.readable(key.name):
         # Only the other options in a value like that of JAVA_OPTS remain.
-        yield from (
-            _Assignment((), words, text) for is_option, words, text in parameters if is_option
-        )
+        for name, text in parameters:
+            if name.startswith("-"):
+                yield _Assignment((), key_named(name).words, text)
         return
     yield _Assignment((), key.words, value)
     # The value may be a URL that the gate cannot read.
@@ -111,7 +108,8 @@ def _assignments_in(index: ServerIndex, key: Key) -> Iterator[_Assignment]:
     context = (*key.words, *words_in(scheme[0] if scheme else ""))
     if is_tls_url(value, key) or value.lower() in ("ssl", "tls"):
         yield _Assignment(context, ("tls",), "true")
-    yield from (_Assignment(context, words, text) for _, words, text in parameters)
+    for name, text in parameters:
+        yield _Assignment(context, key_named(name).words, text)
 
 
 def _split(assignment: _Assignment) -> tuple[Prefix, Prefix]:
