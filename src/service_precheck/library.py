@@ -209,7 +209,8 @@ def parsed(
 ) -> Group:
     """Return the group of all targets, and log their notes. Raises UsageError.
 
-    For the monitor, the targets that `auto` finds are optional. `has_timeout` is as in `expanded`.
+    For the monitor, the targets that `auto` finds are optional, unless it has `#required`.
+    `has_timeout` is as in `expanded`.
     """
     if not targets:
         raise invalid("no target was given", 'write wait("db:5432", ...)')

@@ -172,13 +172,14 @@ def test_nothing_found(output: str) -> None:
     assert "skipped /missing.yaml" in done.stderr + done.stdout
 
 
-@pytest.mark.slow
-def test_no_advice_if_the_user_has_named_the_only_server() -> None:
-    """The README's second step must not look like a mistake."""
-    dead = {"REDIS_URL": "redis://127.0.0.1:1"}
-    done = run("--timeout=200ms", "auto", "env(REDIS_URL)", env=dead)
-    assert "found no further server" in done.stderr
-    assert "auto#file" not in done.stderr
+@pytest.mark.parametrize(
+    "targets", [["auto", "env(REDIS_URL)"], ["auto#ignore=REDIS_URL", "127.0.0.1:1"]], ids=" ".join
+)
+def test_no_note_about_the_users_own_choice(targets: list[str], dead: dict[str, str]) -> None:
+    """The README's second step must not look like a mistake. Neither must a switch that is off."""
+    done = call("check", *targets, env=dead | {"MONGO_HOST": "docs", "MONGO_ENABLED": "false"})
+    assert "[refused]" in done.stdout
+    assert done.stderr == ""
 
 
 def test_explain(tmp_path: Path) -> None:
@@ -226,7 +227,11 @@ def test_a_value_in_place_of_a_name(value: str) -> None:
     ("target", "words"),
     [
         ("any(auto, db)", "dns://auto"),
-        ("auto#on-timeout=fail", "auto has no"),
+        ("auto#on-timeout=fail", "#required"),
+        ("auto#timeout=1m#on-timeout=fail", "#required"),
+        ("auto#timeout=0", "#required"),
+        ("auto#login#timeout=never", "#required"),
+        ("auto#required#optional", "contradict"),
         ("auto#ignore=A,B", "repeat the option"),
         ("auto#file=redis://:hunter2@cache", "cannot read a URL"),
         ("auto#ignore=env(DB_PASSWORD)", "DB_PASSWORD"),

@@ -204,7 +204,9 @@ def test_not_found(settings: str) -> None:
 @pytest.mark.parametrize("host", ["localhost", "127.0.0.2", "::1", "shop-0.shop", "10.1.0.7"])
 def test_the_pod_itself(host: str) -> None:
     """An init container cannot wait for its own pod. Elsewhere, these are ordinary hosts."""
-    assert discovered(f"REDIS_HOST={host}", pod=POD) == ((), {"REDIS_HOST": "it names this pod"}, 0)
+    found = discovered(f"REDIS_HOST={host}", pod=POD)
+    assert not found.targets
+    assert str(found.skipped["REDIS_HOST"]) == "it names this pod"
     assert len(discovered(f"REDIS_HOST={host}").targets) == 1
 
 

@@ -103,7 +103,7 @@ def settings(data: bytes) -> str:
     shown = []
     for values in inputs:
         found = discover(values, merged(()), (), None)
-        shown += [*found.skipped, *found.skipped.values()]
+        shown += [*found.skipped, *map(str, found.skipped.values())]
         for node in discover(values, merged(()).with_option(LOGIN, True), (), None).targets:
             assert may_start_without(node)
             assert all(target.scheme.name not in ("exec", "file") for target in leaves(node))

@@ -34,6 +34,8 @@ def client(variables: Json, targets: str = "auto", base: Json | None = None) -> 
     [
         ({"DB_HOST": "db"}, "auto", []),
         ({"PGHOST": "db"}, "auto", ["warning port"]),
+        ({"PGHOST": "db"}, "auto#required", ["error port"]),
+        ({"DB_HOST": "db"}, "auto#required", []),
         ({"PGHOST": "db", "PGPORT": HIDDEN}, "auto", []),
         ({"DB_HOST": "old"}, "auto", ["warning missing"]),
         ({"DB_HOST": "old"}, "auto#ignore=DB_HOST", []),
@@ -47,7 +49,7 @@ def client(variables: Json, targets: str = "auto", base: Json | None = None) -> 
     ],
 )
 def test_rules(variables: Json, targets: str, expected: list[str]) -> None:
-    """A guess only delays a start, so its problems are warnings."""
+    """A guess only delays a start, so its problems are warnings, unless it is `#required`."""
     assert verdicts(client(variables, targets), *SERVERS) == expected
 
 
@@ -87,6 +89,12 @@ def test_a_cycle() -> None:
     (finding,) = findings(graph_of(hook, *SERVERS))
     assert (finding.level, finding.rule) == ("warning", "cycle")
     assert finding.remedy.endswith("add #ignore=DB_HOST to auto")
+
+
+def test_a_required_cycle() -> None:
+    """The hook would wait for ever."""
+    hook = workload("keys", kind="Job", hook="pre-install")
+    assert verdicts(client({"DB_HOST": "db"}, "auto#required", hook), *SERVERS) == ["error cycle"]
 
 
 @pytest.mark.parametrize(("allowed", "expected"), [("web", []), ("other", ["warning port"])])

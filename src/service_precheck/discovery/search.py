@@ -13,7 +13,7 @@ from service_precheck.net.addresses import host_port, is_address
 
 from .servers import ServerIndex, servers_for_auto
 from .settings import shown
-from .values import MAX_ALTERNATIVES, Address, Place, Skip
+from .values import MAX_ALTERNATIVES, Address, Place, Replaced, Skip, Unneeded
 
 MAX_TARGETS = 50
 _CACHES = ("redis", "sentinel", "memcached")
@@ -41,7 +41,7 @@ class Findings(NamedTuple):
     """The guesses, and the reason for each skipped setting."""
 
     guesses: list[Guess]
-    skipped: dict[str, str]
+    skipped: dict[str, Skip]
 
 
 def search(
@@ -63,10 +63,10 @@ def search(
             for addresses in _by_server(servers_for_auto(index, name)):
                 guess = Guess(_wanted(name, addresses, ignored, pod), (name,))
                 if shown(name) in explicit or not guess.places.isdisjoint(explicit):
-                    raise Skip("an explicit target replaces it")
+                    raise Replaced("an explicit target replaces it")
                 _add(guess, guesses)
         except Skip as reason:
-            skipped[shown(name)] = str(reason)
+            skipped[shown(name)] = reason
     return Findings(guesses, skipped)
 
 
@@ -84,10 +84,10 @@ def _wanted(
     """Return the alternatives that the gate should probe. Raises Skip if there are none."""
     wanted = [address for address in addresses if not _is_ignored(name, address, ignored)]
     if not wanted:
-        raise Skip("#ignore= drops it")
+        raise Unneeded("#ignore= drops it")
     for host in (address.host for address in wanted):
         if host in ("0.0.0.0", "::"):
-            raise Skip("it is an address to listen on")
+            raise Unneeded("it is an address to listen on")
         if pod is not None and (is_loopback(host) or host in pod or host.partition(".")[0] in pod):
             raise Skip("it names this pod")
     return wanted[:MAX_ALTERNATIVES]

@@ -11,7 +11,7 @@ from service_precheck.net.addresses import read_port
 from . import tls
 from .keys import DRIVER_ENDINGS, Key, Meaning, key_named
 from .settings import Settings
-from .values import DATABASE_FILES, Address, Place, Skip, addresses_in
+from .values import DATABASE_FILES, Address, Place, Skip, Unneeded, addresses_in
 from .words import CATEGORIES, backing_service_in, products_in
 
 MAX_VALUE_LENGTH = 16_384
@@ -71,9 +71,9 @@ def servers_for_auto(index: ServerIndex, name: str) -> list[Address]:
             raise
         return []
     if found and key.is_no_destination:
-        raise Skip("its name shows that the application does not connect to it")
+        raise Unneeded("its name shows that the application does not connect to it")
     if found and _is_switched_off(settings, key):
-        raise Skip("another setting switches it off")
+        raise Unneeded("another setting switches it off")
     if is_expected and not found and settings.values[name]:
         raise Skip("it is not the address of a database, cache, queue or search server")
     return found

@@ -50,6 +50,14 @@ class Skip(Exception):
     """Raised if a setting yields no target. The message is the reason, and quotes no value."""
 
 
+class Unneeded(Skip):
+    """Raised if the user or the settings rule out a server, so that nobody has to act."""
+
+
+class Replaced(Unneeded):
+    """Raised if a written target checks the server."""
+
+
 class Address(NamedTuple):
     """One host in a value. `port` and `service` are None if the value does not show them.
 

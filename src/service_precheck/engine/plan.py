@@ -28,6 +28,7 @@ def expanded(
 
     With `has_timeout`, the caller limits the whole wait, and wants it to fail at that time. So the
     discovered targets do not get their default timeouts, after which the gate would open.
+    Raises UsageError if `auto#required` finds no server.
     """
     if not root.has_auto:
         return root
@@ -57,7 +58,7 @@ class NodePlan:
         self.goal: Final = goal
         # True if nothing waits for this node, or for the group around it.
         self.optional: Final = optional
-        # True for a guess of `auto`, and if `#on-timeout=start` applies here or to an outer group.
+        # True if `#on-timeout=start` applies here or to an outer group.
         self.skippable: Final = skippable
         self.timeout: Final = node[TIMEOUT]
 
@@ -77,10 +78,13 @@ class LeafPlan(NodePlan):
         *,
         optional: bool = False,
         skippable: bool = False,
+        is_guess: bool = False,
         once: bool = False,
     ) -> None:
         super().__init__(target, goal, optional=optional, skippable=skippable)
         self.target: Final = target
+        # True if `auto` has found the target. Even without a timeout, our own limits skip it.
+        self.is_guess: Final = is_guess
         self.host: Final = target.where()
         self.needed_successes: Final = 1 if once else target[SUCCESSES]
         self.interval: Final = target[INTERVAL]

@@ -144,17 +144,16 @@ class Leaf(_BaseNode):
         return Value.UNPROVEN
 
     def can_be_skipped(self) -> bool:
-        """Return True if the leaf is skippable, and time is up or waiting cannot help."""
-        if not self.plan.skippable:
-            return False
+        """Return True if the leaf may be skipped, and time is up or waiting cannot help."""
         if self.overdue:
             return True
         if self.verdict is None:
             return False
-        if self.plan.target.found_in and self.verdict.cause is Cause.MESH:
+        if self.plan.is_guess:
             # The mesh's proxy may start only after the gate.
-            return True
-        return self.verdict.final or self.plan.target.unusable is not None
+            return self.verdict.cause is Cause.MESH or self.verdict.final
+        is_hopeless = self.verdict.final or self.plan.target.unusable is not None
+        return self.plan.skippable and is_hopeless
 
     def outlook(self, ignore_deadline: bool) -> Outlook:
         """Return the values that this node can still get while the gate waits for it."""
@@ -259,7 +258,7 @@ def upwards(node: Node) -> list[Node]:
 
 def can_pass(node: Node, *, ignore_deadline: bool = False) -> bool:
     """Return True if a node can still become settled or skipped."""
-    if node.plan.skippable:
+    if node.plan.skippable or node.skipped:
         return True
     outlook = node.outlook(ignore_deadline)
     can_settle = outlook.can_be_ready if node.plan.must_be_ready else outlook.can_be_gone
@@ -301,10 +300,8 @@ class Tree:
     def _grow(
         self, node: Target | Group, goal: Value, *, optional: bool, skippable: bool = False
     ) -> Node:
-        # Even without a timeout of its own, a guess must not wait for the proxy of a service mesh.
-        is_guess = isinstance(node, Target) and bool(node.found_in)
-        if self._allows_skipping and not optional and (may_start_without(node) or is_guess):
-            skippable = True
+        may_skip = self._allows_skipping and not optional
+        skippable |= may_skip and may_start_without(node)
         if isinstance(node, Group):
             inside = _OPPOSITE[goal] if node.kind == GroupKind.NOT else goal
             members = tuple(
@@ -313,7 +310,14 @@ class Tree:
             )
             group_plan = NodePlan(node, goal, optional=optional, skippable=skippable)
             return Branch(group_plan, node, members, self._begun)
-        plan = LeafPlan(node, goal, optional=optional, skippable=skippable, once=self._once)
+        plan = LeafPlan(
+            node,
+            goal,
+            optional=optional,
+            skippable=skippable,
+            is_guess=may_skip and bool(node.found_in),
+            once=self._once,
+        )
         leaf = Leaf(plan, self._begun)
         self.leaves.append(leaf)
         return leaf

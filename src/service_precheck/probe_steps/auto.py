@@ -3,15 +3,15 @@
 from collections.abc import Mapping
 from functools import partial
 
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import NotReady, UsageError, invalid
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import escaped
-from service_precheck.discovery.values import Skip
+from service_precheck.discovery.values import Skip, Unneeded
 from service_precheck.net.dns.config import Files
 from service_precheck.system import threads
 from service_precheck.system.environment import detect_runtime
 from service_precheck.system.files import read_bytes
-from service_precheck.targets.auto import FILE, merged
+from service_precheck.targets.auto import FILE, REQUIRED, merged
 from service_precheck.targets.building.auto_targets import Discovery, discover, settings_behind
 from service_precheck.targets.groups import Group, is_auto
 from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
@@ -20,6 +20,8 @@ from service_precheck.targets.target import OPTIONAL
 MAX_FILE_BYTES = 256 * 1024
 FILE_TIMEOUT_SECONDS = 5.0
 MAX_NOTES = 100
+# An error lists at most this many skipped settings.
+MAX_LISTED_SETTINGS = 3
 NOTHING_FOUND = (
     "found no database, cache, queue or search server to check; name the servers as targets, or "
     "add their file with auto#file=PATH"
@@ -33,9 +35,16 @@ def discover_here(
     optional: bool = False,
     has_timeout: bool = False,
 ) -> Discovery:
-    """Return what `auto` finds. A file that it cannot read is among the skipped settings."""
+    """Return what `auto` finds. A file that it cannot read is among the skipped settings.
+
+    With `optional`, nothing waits for the servers, unless they are `#required`. Raises UsageError
+    if `#required` finds none.
+    """
     auto = merged(root.members)
-    if optional:
+    # The options of several `auto` may contradict each other.
+    if errors := auto.scheme.errors(auto):
+        raise UsageError(*errors)
+    if optional and not auto[REQUIRED]:
         auto = auto.with_option(OPTIONAL, True)
     settings: dict[str, str] = {}
     unreadable = {}
@@ -43,10 +52,25 @@ def discover_here(
         try:
             settings |= _settings_in(path)
         except Skip as reason:
-            unreadable[escaped(path)] = escaped(str(reason))
+            unreadable[escaped(path)] = Skip(escaped(str(reason)))
     pod = _own_pod(environment)
     found = discover(environment, auto, root.members, pod, files=settings, has_timeout=has_timeout)
-    return found._replace(skipped=unreadable | found.skipped)
+    found = found._replace(skipped=unreadable | found.skipped)
+    if auto[REQUIRED] and not found.has_server:
+        raise _no_server(found)
+    return found
+
+
+def _no_server(found: Discovery) -> UsageError:
+    skipped = [f"{name} because {reason}" for name, reason in found.skipped.items()]
+    problem = "auto#required found no database, cache, queue or search server in the variables"
+    if skipped:
+        problem += f", and skipped {', '.join(skipped[:MAX_LISTED_SETTINGS])}"
+    advice = (
+        "give the gate the application's variables, add their file with #file=PATH, or write the "
+        "servers as targets in place of auto"
+    )
+    return invalid(problem, advice)
 
 
 def expand(
@@ -56,7 +80,10 @@ def expand(
     optional: bool = False,
     has_timeout: bool = False,
 ) -> Group:
-    """Return the written targets followed by the discovered ones, with notes about the latter."""
+    """Return the written targets followed by the discovered ones, with notes about the latter.
+
+    Raises UsageError.
+    """
     found = discover_here(root, environment, optional=optional, has_timeout=has_timeout)
     notes = []
     for node in found.targets:
@@ -66,11 +93,13 @@ def expand(
             # The gate removes a line break from an address, but many drivers do not.
             if environment.get(name, "").endswith("\n"):
                 notes.append(f"{name} ends with a line break; {ECHO_ADDS_LINE_BREAK}")
-    notes += [f"skipped {name}: {reason}" for name, reason in found.skipped.items()]
+    for name, reason in found.skipped.items():
+        if not isinstance(reason, Unneeded):
+            notes.append(f"skipped {name}: {reason}")
     del notes[MAX_NOTES:]
     members = [node for node in root.members if not is_auto(node)]
-    if not found.targets:
-        notes.append("found no further server to check" if members else NOTHING_FOUND)
+    if not (found.targets or members):
+        notes.append(NOTHING_FOUND)
     members += found.targets
     return root.replace(need=len(members), members=tuple(members), notes=tuple(notes))
 

@@ -3,12 +3,12 @@
 from collections.abc import Iterable, Iterator
 from typing import NoReturn
 
-from service_precheck.core.errors import InvalidInput
+from service_precheck.core.errors import InvalidInput, UsageError, invalid
 
 from .groups import AUTO, Node, is_auto
 from .masking import mask
 from .target import INTERVAL, OPTIONAL, TIMEOUT, Form, Option, Scheme, Target
-from .values import FLAG, PATH, TEXT
+from .values import DURATION, FLAG, PATH, TEXT, ValueKind
 
 
 class _Pattern(Option[tuple[str, ...]]):
@@ -21,6 +21,9 @@ class _Pattern(Option[tuple[str, ...]]):
 
 
 LOGIN = Option("login", FLAG, "also log in to each server, with the application's settings", False)
+REQUIRED = Option(
+    "required", FLAG, "never start without one of the servers, and fail if there are none", False
+)
 IGNORE = _Pattern(
     "ignore", TEXT, "a variable, HOST or HOST:PORT to drop; * is a wildcard", many=True
 )
@@ -29,11 +32,24 @@ FILE = Option(
 )
 
 
+def _read_timeout(text: str) -> float:
+    """Read a duration. People write `0` or `never` for the effect of `#required`."""
+    try:
+        return DURATION.read(text)
+    except UsageError as error:
+        found = error.errors[0]
+        advice = f"{found.correction}; to wait without a timeout, write #required instead"
+        raise invalid(found.problem, advice) from None
+
+
 def _probe(*_: object) -> NoReturn:
     raise AssertionError("the caller must replace auto with the targets that it finds")
 
 
 def _check(target: Target) -> Iterator[InvalidInput]:
+    if target[REQUIRED] and target[OPTIONAL]:
+        advice = "remove #optional, and add env(NAME)#optional for each server that may be down"
+        yield InvalidInput("#required and #optional contradict each other", advice)
     if any(set(pattern) & set(", \n") for pattern in target[IGNORE]):
         advice = "repeat the option, as in auto#ignore=REDIS_HOST#ignore=old-db"
         yield InvalidInput("#ignore= takes one variable or host", advice, part="#ignore=")
@@ -50,11 +66,13 @@ SCHEME = Scheme(
     example="auto#ignore=REDIS_HOST",
     options=(
         LOGIN,
+        REQUIRED,
         IGNORE,
         FILE,
         TIMEOUT.replace(
-            meaning="start without a server after this long (default: 1m for Redis and Memcached, "
-            "3m for others, and never with --timeout)"
+            kind=ValueKind(DURATION.shape, _read_timeout, DURATION.write),
+            meaning="start without a server after this long, or fail with #required (default: 1m "
+            "for Redis and Memcached, 3m for others, and never with #required or --timeout)",
         ),
         OPTIONAL.replace(meaning="report the servers, but do not wait for them"),
         INTERVAL,

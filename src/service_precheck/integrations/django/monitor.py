@@ -34,8 +34,10 @@ class ProjectMonitor(Monitor):
         self._error: UsageError | None = None
         try:
             self._project = read_project()
+            self._root = expanded(self._project.root(), os.environ, optional=True)
         except UsageError as error:
             self._project, self._error = Project(), error
+            self._root = self._project.root()
         config = self._project.config
         super().__init__(**{key: config[key] for key in ("every", "limits") if key in config})
         names = {alias: name_of("db", alias) for alias in connections}
@@ -59,7 +61,7 @@ class ProjectMonitor(Monitor):
         return self._error is not None or (name in self._project.unwatched and name not in self)
 
     def _read_targets(self, _targets: tuple[str, ...], /) -> Group:
-        root = expanded(self._project.root(), os.environ, optional=True)
+        root = self._root
         members = (noticing_writes(node) if node.name in WRITTEN else node for node in root.members)
         return root.replace(members=tuple(members))
 

@@ -16,7 +16,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import PROBES, Where, Workload
 from service_precheck.stack.model.routing.localhost import late_listener
 from service_precheck.stack.model.start.startup import Link, Startup
-from service_precheck.targets.groups import skippable_leaves
+from service_precheck.targets.groups import may_start_without, skippable_leaves
 from service_precheck.targets.target import OPTIONAL
 
 from .findings import Finding, Level, Rule, about_guess, short_form
@@ -27,15 +27,19 @@ def check_cycles(startup: Startup) -> Iterator[Finding]:
     stack = startup.stack
     for cycle in startup.cycles():
         yield _deadlock(_from_first_wait(cycle), stack)
-    if not any(wait.guessed_from for waits in startup.waits.values() for wait in waits):
+    if not any(_is_limited_guess(wait) for waits in startup.waits.values() for wait in waits):
         return
     for cycle in Startup(stack, awaits_guesses=True).cycles():
         for start, link in enumerate(cycle):
-            if isinstance(link.reason, ContainerWait) and link.reason.guessed_from:
+            if isinstance(link.reason, ContainerWait) and _is_limited_guess(link.reason):
                 finding = _deadlock(cycle[start:] + cycle[:start], stack)
                 problem = f"until the timeout of auto, {finding.problem}"
                 yield about_guess(replace(finding, problem=problem), link.reason)
                 break
+
+
+def _is_limited_guess(wait: ContainerWait) -> bool:
+    return bool(wait.guessed_from) and may_start_without(wait.node)
 
 
 def check_local(workload: Workload, stack: Stack) -> Iterator[Finding]:

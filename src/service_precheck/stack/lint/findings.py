@@ -12,8 +12,8 @@ from service_precheck.stack.model.needs.waits import ContainerWait
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.building.auto_targets import ignoring
-from service_precheck.targets.groups import Group, GroupKind, Node, leaves
-from service_precheck.targets.target import Target
+from service_precheck.targets.groups import Group, GroupKind, Node, leaves, may_start_without
+from service_precheck.targets.target import OPTIONAL, Target
 
 
 class Level(StrEnum):
@@ -115,11 +115,15 @@ def missing(client: Object, action: str, what: str, near: list[str], *, is_sure:
 
 
 def about_guess(finding: Finding, wait: ContainerWait) -> Finding:
-    """Return a finding about a target of `auto` as a warning, with the option that drops it."""
+    """Return a finding about a target of `auto`, with the option that drops it.
+
+    It is only a warning if the application starts without this target.
+    """
     separator = " If" if finding.remedy.endswith("?") else "; if"
     advice = ignoring(next(leaves(wait.node)))
     remedy = f"{finding.remedy}{separator} it does not need this server, {advice}"
-    return replace(finding, level=Level.WARNING, remedy=remedy)
+    is_harmless = may_start_without(wait.node) or wait.node[OPTIONAL]
+    return replace(finding, level=Level.WARNING if is_harmless else finding.level, remedy=remedy)
 
 
 def either(choices: Iterable[str | int]) -> str:

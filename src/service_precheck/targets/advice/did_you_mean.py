@@ -22,7 +22,7 @@ from service_precheck.targets import schemes
 from service_precheck.targets.groups import AUTO, GroupKind
 from service_precheck.targets.masking import mask
 from service_precheck.targets.options.security import UNIX_SOCKET
-from service_precheck.targets.target import COMMON, AnyOption, Form, Scheme
+from service_precheck.targets.target import COMMON, ON_TIMEOUT, AnyOption, Form, Scheme
 from service_precheck.targets.templates.template import OptionTemplate
 from service_precheck.targets.values import FLAG
 
@@ -297,6 +297,8 @@ def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
             if option.name in names:
                 return f"write #{option.name} after each target in the group"
         return ""
+    if scheme.name == AUTO and names[0] == ON_TIMEOUT.name:
+        return "remove it; auto starts the application after its timeout, unless you add #required"
     if scheme.name == AUTO and _is_in_any_scheme(names[0]):
         return (
             "add a target for one server, and move the option there, as in env(NAME)#role=primary"

@@ -13,9 +13,9 @@ from service_precheck.discovery.mentions import Mentions
 from service_precheck.discovery.search import Guess, search
 from service_precheck.discovery.servers import ServerIndex
 from service_precheck.discovery.settings import Settings, shown
-from service_precheck.discovery.values import Address, Place
+from service_precheck.discovery.values import Address, Place, Replaced, Skip
 from service_precheck.net.addresses import one_spelling
-from service_precheck.targets.auto import IGNORE, LOGIN
+from service_precheck.targets.auto import IGNORE, LOGIN, REQUIRED
 from service_precheck.targets.groups import Node, is_auto, leaves, map_leaves
 from service_precheck.targets.target import (
     INTERVAL,
@@ -49,8 +49,14 @@ class Discovery(NamedTuple):
     """
 
     targets: tuple[Node, ...]
-    skipped: dict[str, str]
+    skipped: dict[str, Skip]
     service_links: int
+
+    @property
+    def has_server(self) -> bool:
+        """True if there is a server, even if a written target has replaced it."""
+        reasons = self.skipped.values()
+        return bool(self.targets) or any(isinstance(reason, Replaced) for reason in reasons)
 
 
 def discover(
@@ -127,6 +133,8 @@ def _options(guess: Guess, auto: Target, has_timeout: bool) -> Given:
     """Return the options that say how long the gate waits for a guess."""
     if auto[OPTIONAL]:
         return ((OPTIONAL.name, True),)
+    if auto[REQUIRED]:
+        return ((TIMEOUT.name, auto[TIMEOUT]),) if auto[TIMEOUT] else ()
     if has_timeout and not auto[TIMEOUT]:
         return ()
     timeout = auto[TIMEOUT] or (CACHE_TIMEOUT_SECONDS if guess.is_cache else TIMEOUT_SECONDS)
@@ -147,7 +155,7 @@ def _finished(node: Node, guess: Guess, auto: Target, has_timeout: bool) -> Node
 def _with_login(server: Server, settings: Settings, environment: Mapping[str, str]) -> Node:
     """Return the targets that log in to a server. A problem with a value only prevents that."""
     builder = Builder(Variables(settings.exact), probed=True)
-    validate = partial(builder.checked, template=TargetTemplate("", Phrase(), ()))
+    validate = partial(builder.checked, template=TargetTemplate("", Phrase(), ()), is_found=True)
     is_variable = server.setting in environment
     try:
         return login_targets.for_server(

@@ -62,10 +62,13 @@ class Builder:
         template = TargetTemplate("", Phrase(), option_templates(options))
         return self.checked(for_connection(connection, template.options, self.variables), template)
 
-    def checked(self, node: Node, template: TargetTemplate) -> Node:
-        """Return the targets for one template, after their schemes have checked them."""
+    def checked(self, node: Node, template: TargetTemplate, *, is_found: bool = False) -> Node:
+        """Return the targets for one template, after their schemes have checked them.
+
+        `is_found` is True if `auto` has taken them from the settings, with their passwords.
+        """
         places = {variable.place for variable in template.address.variables}
-        may_insert_password = not places.isdisjoint((Place.ADDRESS, Place.PASSWORD))
+        may_insert_password = is_found or not places.isdisjoint((Place.ADDRESS, Place.PASSWORD))
 
         def finished(target: Target) -> Target:
             target = checked(target, template, self.variables)

@@ -29,6 +29,7 @@ from service_precheck.stack.why.clients.waiter import LiveWaiter
 from service_precheck.stack.why.pods.started import StartedContainer
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
+from service_precheck.targets.auto import REQUIRED
 from service_precheck.targets.groups import Group, Node, leaves
 from service_precheck.targets.target import TIMEOUT, Target
 from service_precheck.targets.templates.template import REFERENCE
@@ -257,7 +258,7 @@ def _guessed(cluster: Cluster, container: LiveContainer) -> list[Node]:
 
 def _starts_without_guesses(call: GateCall) -> bool:
     """Return True if only `auto` can add targets to the log, and stops waiting for them."""
-    if call.auto is None or call.unknown:
+    if call.auto is None or call.auto[REQUIRED] or call.unknown:
         return False
     return call.auto.is_set(TIMEOUT) or not call.has_timeout
 

@@ -69,12 +69,12 @@ def _wait(options: Mapping[str, Any]) -> ExitStatus:
             raise UsageError(*parsed.errors)
         require_known([options["database"]], list(connections), "--database")
         project = read_project(allows_skipping=True)
+        if options["migrations"]:
+            check = partial(check_migrations, options["database"])
+            project.targets.append(as_target(check, "migrations"))
+        root = expanded(project.root(), os.environ, has_timeout=bool(parsed.options["timeout"]))
     except UsageError as error:
         return gate.report_errors(error, parsed.options)
     for note in project.notes:
         output.write(output.STDERR, f"precheck: note: {note}\n")
-    if options["migrations"]:
-        check = partial(check_migrations, options["database"])
-        project.targets.append(as_target(check, "migrations"))
-    root = expanded(project.root(), os.environ, has_timeout=bool(parsed.options["timeout"]))
     return gate.wait(root, parsed.options).status
