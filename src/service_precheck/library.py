@@ -20,7 +20,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.plan import expanded
 from service_precheck.engine.reports import Progress
-from service_precheck.engine.state import ExitStatus, GateSettings, Outcome, State
+from service_precheck.engine.state import ExitStatus, GateSettings, Outcome, State, warnings
 from service_precheck.engine.workers import Workers
 from service_precheck.report.words import reason, reasons, sentence
 from service_precheck.system import cleanup, forks, prefork, threads
@@ -163,6 +163,9 @@ def _ready(outcome: Outcome) -> Outcome:
             logging.getLogger("service_precheck").warning(
                 "started without %s: %s", state.name, reason(state)
             )
+        for state in outcome.states:
+            for warning in warnings(state):
+                logging.getLogger("service_precheck").warning("%s: %s", state.name, warning)
         return outcome
     raise (
         WaitTimeout(outcome)

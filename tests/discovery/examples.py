@@ -37,3 +37,9 @@ def both(settings: str) -> list[list[Target]]:
 
 def spelled(targets: list[Target]) -> str:
     return " ".join(target.without(TIMEOUT, ON_TIMEOUT).spelled() for target in targets)
+
+
+def doubt_in(target: Target) -> str:
+    """Return the warning about a password that the gate withholds from a target, or ""."""
+    no_login = target.inference and target.inference.no_login
+    return no_login.warning if no_login and no_login.is_certain else ""

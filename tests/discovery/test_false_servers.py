@@ -36,7 +36,7 @@ def test_another_protocol(prefix: str, form: str, enter: Enter) -> None:
     server = enter(Server(say(WEB_PAGE)))
     verdict = ask_with(form.format(prefix), **settings(prefix, server))
     assert (verdict.ready, verdict.login_unchecked) == (True, True)
-    assert "the login was not checked" in verdict.seen
+    assert "does not answer in plain" in verdict.warning
     assert not has_password(server)
 
 

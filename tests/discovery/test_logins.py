@@ -10,7 +10,17 @@ from harness.process import call
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.groups import leaves, may_start_without
 from service_precheck.targets.target import Check
-from tests.discovery.examples import LOGIN, PG, SHOP, both, first, nodes, spelled, variables
+from tests.discovery.examples import (
+    LOGIN,
+    PG,
+    SHOP,
+    both,
+    doubt_in,
+    first,
+    nodes,
+    spelled,
+    variables,
+)
 
 # fmt: off
 LOGINS = {
@@ -155,7 +165,7 @@ def test_doubts(settings: str) -> None:
     reason, advice = DOUBTS[settings]
     for targets in both(settings):
         assert not any(target.has_credentials() or target.user for target in targets)
-        (note,) = (note for target in targets for note in target.notes)
+        (note,) = set(map(doubt_in, targets))
         assert reason in note
         assert f"to log in, write {advice}" in note
     with pytest.raises(UsageError, match="to log in, write") as caught:
@@ -223,7 +233,7 @@ def test_a_reference_to_a_secret(reference: str) -> None:
     """The server would count it as a wrong password, and might lock the account."""
     for (target,) in both(f"{PG} | DB_PASSWORD={reference}"):
         assert not target.has_credentials()
-        assert "only a placeholder" in target.notes[0]
+        assert "only a placeholder" in doubt_in(target)
 
 
 @pytest.mark.parametrize("password", ["a:b", "a@b", "/a/b+c=", "$a1", "A1://b", "<a>", "arn"])
@@ -258,7 +268,7 @@ def test_several_logins_for_one_server(other: str) -> None:
     named, (found,) = both(settings)
     assert spelled(named) == SHOP
     assert not found.has_credentials()
-    assert found.notes[0].endswith("for this server; to log in, write env(A_URL)")
+    assert doubt_in(found).endswith("for this server; to log in, write env(A_URL)")
 
 
 @pytest.mark.parametrize(
@@ -296,7 +306,7 @@ def test_a_url_inside_a_longer_value() -> None:
     """The rest of the value may have further demands, and further secrets."""
     (node,) = nodes('CONFIG={"key":"hunter2","url":"redis://:pw@kv"}', "auto#login")
     (target,) = leaves(node)
-    assert (target.name, target.notes) == ("redis://kv:6379/", ())
+    assert (target.name, doubt_in(target)) == ("redis://kv:6379/", "")
 
 
 def test_one_password_of_libpq_for_two_servers() -> None:
@@ -344,7 +354,7 @@ def test_a_file(tmp_path: Path) -> None:
     (node,) = nodes("DATABASE_PASSWORD=pw | DATABASE_NAME=shop", f"auto#login#file={path}")
     assert spelled(list(leaves(node))) == SHOP
     (node,) = nodes("OTHER=1", f"auto#login#file={path}")
-    assert "write postgresql://db:5432#user=NAME" in next(leaves(node)).notes[0]
+    assert "write postgresql://db:5432#user=NAME" in doubt_in(next(leaves(node)))
 
 
 @pytest.mark.parametrize("target", ["auto#login", "env(DB_HOST)"])

@@ -9,7 +9,7 @@ from service_precheck.discovery.tls_doubts import MAX_COMPARED_SETTINGS
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.options.security import wants_tls
 from service_precheck.targets.target import Target
-from tests.discovery.examples import LOGIN, PG, SHOP, both, first, nodes, spelled
+from tests.discovery.examples import LOGIN, PG, SHOP, both, doubt_in, first, nodes, spelled
 
 URL = f"DATABASE_URL={SHOP}"
 STRICT_URL = f"{URL}?sslmode=verify-full"
@@ -119,7 +119,7 @@ def test_a_doubt(connection: str, others: str) -> None:
     settings = f"{connection} | {others}"
     for targets in both(settings):
         assert not any(target.has_credentials() for target in targets)
-        (note,) = (note for target in targets for note in target.notes)
+        (note,) = set(map(doubt_in, targets))
         assert others.partition("=")[0] in note.partition("; to log in")[0]
         strict, lax = re.findall(r"env\(\w+\)\S+", note)
         assert {wants_tls(target) for target in logins(settings, strict)} == {True}
@@ -148,7 +148,7 @@ def test_an_option_that_needs_the_login() -> None:
 def test_no_lax_advice_against_the_urls_own_mode(settings: str) -> None:
     """Somebody in a hurry would copy it."""
     for (target,) in both(settings):
-        (strict,) = re.findall(r"env\(\w+\)\S+", target.notes[0])
+        (strict,) = re.findall(r"env\(\w+\)\S+", doubt_in(target))
         assert all(map(wants_tls, logins(settings, strict)))
 
 
@@ -196,7 +196,7 @@ def test_auto_takes_the_login_that_meets_all_demands() -> None:
     found = nodes(f"{PG} | {URL}2?sslmode=verify-full", "auto#login")
     targets = [target for node in found for target in leaves(node)]
     assert spelled(targets) == f"{SHOP}2#tls=require postgresql://db:5432/"
-    assert "DATABASE_URL may demand more" in targets[1].notes[0]
+    assert "DATABASE_URL may demand more" in doubt_in(targets[1])
 
 
 def test_a_stale_url() -> None:

@@ -59,6 +59,7 @@ class Sources(NamedTuple):
 
     address: the setting with the hosts, followed by those for the port and the protocol.
     password: it is set even if that setting is empty.
+    empty_password: the setting that would have the password, if it is empty.
     """
 
     address: tuple[str, ...] = ()
@@ -67,6 +68,7 @@ class Sources(NamedTuple):
     database: str = ""
     others: tuple[str, ...] = ()
     tls: tuple[str, ...] = ()
+    empty_password: str = ""
 
     @property
     def names(self) -> tuple[str, ...]:

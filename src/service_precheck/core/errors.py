@@ -156,7 +156,7 @@ def cannot_log_in(seen: str, hint: str = "") -> NotReady:
 
     The engine may then probe without credentials. `hint` tells the user how to lift the limit.
     """
-    return NotReady(Verdict(Cause.UNSUPPORTED, seen, hint, login_unchecked=True))
+    return NotReady(Verdict(Cause.UNSUPPORTED, seen, hint, login_unchecked=True, login_reason=seen))
 
 
 def origin(error: BaseException, code: object = None) -> str:

@@ -30,6 +30,10 @@ class Verdict(Immutable):
     read_only: True if the server is ready, but rejects writes. The monitor shows it as degraded.
     login_unchecked: True if a login is needed, but the gate cannot or will not log in. If the
         verdict is ready, the server has passed the check without credentials.
+    login_reason: with `login_unchecked`, why the gate does not log in.
+    login_required: True if the server is ready, but requires credentials that the target lacks.
+    warning: how a ready verdict proves less than the user may expect, and what to write instead.
+        The log shows it once.
     locks_no_account: True if the server has refused a login, but never locks an account for that.
         The gate then retries sooner.
     """
@@ -50,6 +54,9 @@ class Verdict(Immutable):
         summary: str = "",
         read_only: bool = False,
         login_unchecked: bool = False,
+        login_reason: str = "",
+        login_required: bool = False,
+        warning: str = "",
         locks_no_account: bool = False,
     ) -> None:
         # A scheme from another package may pass a plain string, or another kind of number.
@@ -66,6 +73,9 @@ class Verdict(Immutable):
         self.summary: Final = summary
         self.read_only: Final = read_only
         self.login_unchecked: Final = login_unchecked
+        self.login_reason: Final = escaped(login_reason)
+        self.login_required: Final = login_required
+        self.warning: Final = escaped(warning)
         self.locks_no_account: Final = locks_no_account
 
     @property
@@ -85,3 +95,8 @@ def ready(seen: str) -> Verdict:
     `seen` states what was proven ("accepts writes").
     """
     return Verdict(None, seen)
+
+
+def requires_login(seen: str) -> Verdict:
+    """Return the verdict for a server that answers, but requires credentials that we lack."""
+    return Verdict(None, seen, login_required=True)

@@ -120,12 +120,14 @@ def supplement(index: ServerIndex, address: Key, own: Connection) -> Supplement:
     database = partners.database(has_own_password=password_source == address.name)
     auth_source, sentinels = partners.auth_source(), partners.sentinels()
     others = (sentinels.primary, sentinels.user, sentinels.password, auth_source)
+    has_secret = has_password or login.password or login.password_file or own.password_variable
     sources = Sources(
         of_address,
         user=login.user.source,
         password=password_source,
         database=database.source,
         others=tuple(field.source for field in others if field.source),
+        empty_password="" if has_secret else partners.empty_password(),
     )
     return Supplement(login, database, auth_source, sentinels, sources)
 
@@ -185,6 +187,12 @@ class _Partners:
         if source in self._names(prefix, _PASSWORD_FILES):
             return Login(user, password_file=value, password_source=source, doubts=doubts)
         return Login(user, password=Password(value), password_source=source, doubts=doubts)
+
+    def empty_password(self) -> str:
+        """Return the name of the first partner for a password, if it is empty, or else ""."""
+        names = (name for prefix in self._of_server for name in self._names(prefix, _PASSWORDS))
+        name = next(names, "")
+        return name if name and not self._settings.values[name] else ""
 
     def database(self, *, has_own_password: bool) -> Field:
         """Return the database that the connection's own string lacks."""

@@ -44,8 +44,6 @@ def _probe(target: Target, attempt: Attempt) -> Verdict:
         if not error.verdict.login_unchecked or target.needs_login:
             raise
         obstacle = error.verdict
-    advice = f"; to check it, {obstacle.hint}" if obstacle.hint else ""
-    attempt.note(f"the gate continues without checking the login{advice}")
     return _probe_without_login(target, attempt, obstacle)
 
 
@@ -62,5 +60,13 @@ def _line_break_hint(target: Target) -> str:
 def _probe_without_login(target: Target, attempt: Attempt, obstacle: Verdict) -> Verdict:
     anonymous = target.without(*_LOGIN_OPTIONS).replace(user="", password=NO_PASSWORD)
     verdict = target.scheme.probe(anonymous, attempt)
-    seen = f"passes the check without credentials; the login was not checked: {obstacle.seen}"
-    return verdict.replace(seen=seen, login_unchecked=True) if verdict.ready else verdict
+    if not verdict.ready:
+        return verdict
+    advice = f"; to check it, {obstacle.hint}" if obstacle.hint else ""
+    return verdict.replace(
+        seen=f"passes the check without credentials; the login was not checked: {obstacle.seen}",
+        login_unchecked=True,
+        login_reason=obstacle.seen,
+        login_required=False,
+        warning=f"the gate continues without checking the login{advice}",
+    )

@@ -111,6 +111,13 @@ class State(Immutable):
             return any(member.login_unchecked for member in self.members)
         return self.verdict is not None and self.verdict.login_unchecked
 
+    @property
+    def login_reason(self) -> str:
+        """Why the gate has not logged in, here or at the first such member of a group; or ""."""
+        if self.members:
+            return next(filter(None, (member.login_reason for member in self.members)), "")
+        return self.verdict.login_reason if self.verdict else ""
+
     def __bool__(self) -> bool:
         return self.ready
 
@@ -155,6 +162,17 @@ def blocking(states: tuple[State, ...]) -> list[State]:
 def unready_optional(states: tuple[State, ...]) -> list[State]:
     """Return the optional dependencies that are not ready."""
     return [state for state in states if state.optional and not state.ready]
+
+
+def unchecked_logins(states: tuple[State, ...]) -> list[State]:
+    """Return the dependencies that are ready, although the gate has not checked their login."""
+    return [state for state in states if state.ready and state.login_reason]
+
+
+def warnings(state: State) -> list[str]:
+    """Return the warnings of a dependency and of its members, each once."""
+    own = [state.verdict.warning] if state.verdict and state.verdict.warning else []
+    return list(dict.fromkeys([*own, *(text for part in state.members for text in warnings(part))]))
 
 
 def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verdict | None:

@@ -29,7 +29,7 @@ from .health import Health, Timeline, combined
 from .settings import MonitorSettings
 
 # Raise this when a shared dataclass changes, so that different versions use different folders.
-FORMAT_VERSION = 6
+FORMAT_VERSION = 7
 
 
 @dataclass(frozen=True)

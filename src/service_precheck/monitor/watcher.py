@@ -23,7 +23,7 @@ from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine.prober import FOREVER, Prober
 from service_precheck.engine.schedule import MIN_REFUSED_SECONDS, rotated_wait
-from service_precheck.engine.state import State
+from service_precheck.engine.state import State, warnings
 from service_precheck.engine.tree import Leaf, Node, Tree, walk
 from service_precheck.engine.workers import Workers
 from service_precheck.net import sockets
@@ -34,6 +34,7 @@ from service_precheck.targets.target import DESCRIPTION, ON_LOST, RUNBOOK, URGEN
 
 from . import degradation
 from .calls import REQUESTS, CallLimits, Tallies, Tally
+from .changes import Listener, warn
 from .health import Change, Condition, Dependency, Health, Urgency
 from .requests import weigh_requests
 
@@ -79,6 +80,8 @@ class Watcher:
         self._every = every
         self._post = post
         self._changed = changed
+        self._log = Listener(warn, urgent=True)
+        self._warned: set[str] = set()
         begun = clock.monotonic()
         self._tree = Tree(root, begun)
         self._workers = Workers(MAX_PARALLEL_PROBES)
@@ -292,6 +295,9 @@ class Watcher:
     def _update(self, node: Node, took: float) -> None:
         """Find out what a verdict means for the dependency, and report it."""
         before, state = self._dependencies[node], self._tree.state(node)
+        for warning in set(warnings(state)) - self._warned:
+            self._warned.add(warning)
+            self._log.notify(f"warning: {state.name}: {warning}")
         probed = self._probed(node, before)
         now, checked = clock.monotonic(), time.time()
         after = replace(

@@ -125,6 +125,8 @@ def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> 
     except NotReady as error:
         verdict, plain = error.verdict, target.scheme.plain
         remedy = f"use {plain}://" if plain else "remove #tls and the other TLS options"
+        if target.inference and target.inference.tls_settings:
+            remedy = f"turn TLS off in {', '.join(target.inference.tls_settings)}"
         if verdict.cause == Cause.TLS_PLAINTEXT:
             raise NotReady(verdict.replace(hint=remedy)) from error
         # Many servers read the first bytes of TLS as a large length, and then close or wait.

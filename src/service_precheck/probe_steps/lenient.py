@@ -27,7 +27,7 @@ from enum import Enum, auto
 from service_precheck.core.causes import FIRST_STEPS, TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.core.verdict import Verdict, ready
+from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.net.stream import MESH_SETTLE_SECONDS, PROXY_HINT, SETTLE_SECONDS, Stream
@@ -42,7 +42,8 @@ from service_precheck.targets.target import ATTEMPT_TIMEOUT, SECOND_TRY_SECONDS,
 
 # MySQL looks up the client's name before it sends its greeting.
 GREETING_SECONDS = 1.0
-_UNCHECKED = "the login was not checked"
+# A server of the right kind rejects a client without credentials in one of these ways.
+NEEDS_LOGIN = (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN)
 # A working server may give these replies to a stranger.
 _REJECTIONS = TLS_CAUSES | {
     *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.UNSUPPORTED, Cause.FAILED),
@@ -90,15 +91,14 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return the verdict on a target without credentials."""
     verdict = _look(target, attempt)
     if verdict.ready:
-        seen = verdict.seen.removesuffix(f" ({NO_LOGIN})")
-        # A verdict on a proxy already says that the server behind it was not checked.
-        return verdict if NO_LOGIN in seen else verdict.replace(seen=f"{seen}; {_UNCHECKED}")
+        return verdict
     is_outage = _has_received(attempt, _OUTAGE)
     if verdict.cause in _REJECTIONS and attempt.accepted and not is_outage:
-        seen = f"{attempt.accepted[0]} answers; {_UNCHECKED}"
-        if verdict.cause is not Cause.AUTH_REQUIRED:
-            seen += f" ({verdict.seen})"
-        return Verdict(None, seen, retry_after=verdict.retry_after)
+        seen = f"{attempt.accepted[0]} answers ({verdict.seen})"
+        if verdict.cause is Cause.AUTH_REQUIRED:
+            seen = f"{attempt.accepted[0]} requires authentication ({NO_LOGIN})"
+        is_required = verdict.cause in NEEDS_LOGIN
+        return Verdict(None, seen, retry_after=verdict.retry_after, login_required=is_required)
     # The hints about other replies assume that the user has chosen the protocol.
     keeps_hint = not attempt.accepted or verdict.cause in (Cause.FORBIDDEN, Cause.NOT_READY)
     return with_way_out(target, verdict if keeps_hint else verdict.replace(hint=""))
@@ -126,7 +126,7 @@ def _look(target: Target, attempt: Attempt) -> Verdict:
             return verdict
         case _Reaction.GREETED_AS_MYSQL:
             peer.speaks = Speaks.MYSQL
-            return ready(f"{attempt.accepted[0]} answers in the protocol of MySQL")
+            return requires_login(f"{attempt.accepted[0]} answers in the protocol of MySQL")
         case _Reaction.CLOSED:
             # A proxy without a server would close an idle connection after the same time.
             lifetime = clock.monotonic() - began
@@ -192,6 +192,7 @@ def _check_port(target: Target, attempt: Attempt, seconds: float) -> Verdict:
                 assert mysql.finish_handshake
                 mysql.finish_handshake(connection)
                 attempt.greetings.clear()
+                return requires_login(f"{connection.peer} answers in the protocol of MySQL")
             return ready(f"{connection.peer} accepts connections")
     except NotReady as error:
         return error.verdict

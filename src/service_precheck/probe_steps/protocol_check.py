@@ -26,6 +26,8 @@ where MongoDB has the user, it may be in the application's database, or in `admi
 **3. After a failure.** `auto#login` does not wait for a certificate that it cannot verify, because
 the application may trust another authority. It checks such a server without credentials. Any other
 failure gets a hint that fits a target which the user has not written.
+
+If the server requires a login that the target lacks, the verdict says why in `login_reason`.
 """
 
 import os
@@ -33,12 +35,13 @@ import re
 from collections.abc import Callable
 from contextlib import suppress
 
-from service_precheck.core.causes import TLS_CAUSES, Cause
+from service_precheck.core.causes import PASSWORD_CAUSES, TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
+from service_precheck.targets.building.missing_logins import explained
 from service_precheck.targets.handshakes import aborted_handshake_hint
 from service_precheck.targets.options.readiness import MAX_LAG, ROLE
 from service_precheck.targets.options.security import (
@@ -48,15 +51,13 @@ from service_precheck.targets.options.security import (
     cert_key_option,
     wants_tls,
 )
-from service_precheck.targets.target import Check, Inference, Target
+from service_precheck.targets.target import Check, Inference, NoLogin, Target
 
 from . import lenient
 from .lenient import Peer, Speaks
 
 Probe = Callable[[Target, Attempt], Verdict]
 
-# A server of the right kind rejects a client without credentials in one of these ways.
-_NEEDS_LOGIN = (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN)
 # A server of another kind, or one that expects TLS, replies in one of these.
 _FOREIGN = (Cause.PROTOCOL, Cause.CLOSED_EARLY, Cause.MISSING_OBJECT, Cause.REDIRECT)
 # The application may have a file that the gate lacks, or may not check the certificate.
@@ -75,6 +76,14 @@ def probe(target: Target, attempt: Attempt, log_in: Probe) -> Verdict:
     """Return the verdict on a target with an `inference`. `log_in` probes a written target."""
     inference = target.inference
     assert inference
+    verdict = _probe(target, inference, attempt, log_in)
+    no_login = inference.no_login
+    if no_login and (no_login.is_certain or verdict.login_required):
+        return _unchecked(verdict, no_login)
+    return verdict
+
+
+def _probe(target: Target, inference: Inference, attempt: Attempt, log_in: Probe) -> Verdict:
     if inference.check is Check.ANSWER:
         return _with_place_for_options(target, attempt, lenient.probe(target, attempt))
     verdict = None
@@ -98,7 +107,7 @@ def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> V
     accepts_other_protocol = not (inference.is_demanding or wants_tls(target) or _is_mysql(attempt))
     is_silent = reply.cause is Cause.NO_REPLY and not any(attempt.greetings)
     if accepts_other_protocol and inference.is_assumed and is_silent and _reacts(target, attempt):
-        return _of_other_protocol(target, attempt, ready(reply.seen))
+        return _of_other_protocol(target, ready(reply.seen))
     if accepts_other_protocol and reply.cause in _FOREIGN:
         answer = lenient.probe(anonymous, attempt)
         if not answer.ready:
@@ -106,7 +115,7 @@ def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> V
         # Behind a proxy, the right server may have started between the two connections.
         reply = _ask(anonymous, attempt)
         if reply.cause in _FOREIGN and not _is_mysql(attempt):
-            return _of_other_protocol(target, attempt, answer)
+            return _of_other_protocol(target, answer)
     if not _shows_protocol(reply, inference):
         return reply
     peer.speaks = Speaks.AS_GUESSED
@@ -117,7 +126,7 @@ def _shows_protocol(reply: Verdict, inference: Inference) -> bool:
     """Return True if only a server of the guessed kind would reply in this way."""
     # An option such as `#index=` may accept a server that is not ready as a whole.
     may_suffice = inference.is_demanding and reply.cause is Cause.NOT_READY
-    return reply.ready or reply.cause in _NEEDS_LOGIN or may_suffice
+    return reply.ready or reply.cause in lenient.NEEDS_LOGIN or may_suffice
 
 
 def _ask(anonymous: Target, attempt: Attempt) -> Verdict:
@@ -135,10 +144,10 @@ def _is_mysql(attempt: Attempt) -> bool:
     return attempt.state(Peer).speaks is Speaks.MYSQL
 
 
-def _of_other_protocol(target: Target, attempt: Attempt, answer: Verdict) -> Verdict:
+def _of_other_protocol(target: Target, answer: Verdict) -> Verdict:
     reason = f"the server does not answer in plain {target.scheme.name}"
     way = f"write SCHEME://{target.where()}{LOGIN}, with its protocol and its TLS options"
-    return _unchecked(answer, attempt, reason, way)
+    return _unchecked(answer, explained(reason, f"to log in, {way}"))
 
 
 def _reacts(target: Target, attempt: Attempt) -> bool:
@@ -184,11 +193,18 @@ def _without_certificate(target: Target, attempt: Attempt, failure: Verdict) -> 
     if failure.cause is Cause.LOCAL:
         way = "give the gate access to the file"
     anonymous = _without_login(target).without(CERT, cert_key_option(target))
-    return _unchecked(lenient.probe(anonymous, attempt), attempt, failure.seen, way)
+    no_login = explained(failure.seen, f"to log in, {way}")
+    return _unchecked(lenient.probe(anonymous, attempt), no_login)
 
 
 def _with_hint(target: Target, inference: Inference, attempt: Attempt, failure: Verdict) -> Verdict:
     """Return a failure with a hint about the application's settings."""
+    if failure.cause in PASSWORD_CAUSES and inference.empty_password:
+        hint = f"{inference.empty_password} is empty; set it, or check the Secret that fills it"
+        return failure.replace(hint=hint)
+    if failure.cause is Cause.TLS_PLAINTEXT and inference.tls_settings:
+        names = ", ".join(inference.tls_settings)
+        return failure.replace(hint=f"turn TLS on at the server, or off in {names}")
     # MongoDB's own hint is for a URL.
     if failure.cause is Cause.AUTH_REFUSED and (not failure.hint or _is_mongodb_host(target)):
         names = ", ".join(inference.settings)
@@ -232,17 +248,18 @@ def _without_login(target: Target) -> Target:
         path="/",
         given=given,
         found_in=target.found_in,
+        inference=target.inference,
     )
     return anonymous.with_default(INSECURE, wants_tls(target))
 
 
-def _unchecked(answer: Verdict, attempt: Attempt, reason: str, way: str) -> Verdict:
-    """Return the verdict of a check without credentials. If it is ready, warn once."""
+def _unchecked(answer: Verdict, no_login: NoLogin) -> Verdict:
+    """Return the verdict of a check without credentials, with the reason if it is ready."""
     if not answer.ready:
         return answer
-    attempt.note(f"the gate does not log in, because {reason}; to log in, {way}")
-    seen = f"{attempt.accepted[-1]} answers; the login was not checked: {reason}"
-    return answer.replace(seen=seen, login_unchecked=True)
+    return answer.replace(
+        login_unchecked=True, login_reason=no_login.reason, warning=no_login.warning
+    )
 
 
 def _written(target: Target) -> str:

@@ -52,7 +52,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
                 raise
     if reply == _LOGIN_REQUIRED:
         seen = f"{connection.peer} requires authentication, and the login was not checked"
-        return Verdict(None, seen, login_unchecked=True)
+        reason = "the gate cannot log in to Memcached"
+        return Verdict(None, seen, login_unchecked=True, login_reason=reason, login_required=True)
     if reply != _MISS:
         raise _refusal(connection.peer, reply)
     return ready(f"{connection.peer} answers reads")

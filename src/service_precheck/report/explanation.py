@@ -67,6 +67,7 @@ def explained_auto(auto: Target, found: Discovery) -> Iterator[str]:
         yield _line("found", node.name)
         yield _line("", f"in {', '.join(settings_behind(node))}")
         yield from _lines("note", (note for target in leaves(node) for note in target.notes))
+        yield from _withheld(next(leaves(node)))
     if not found.targets:
         yield _line("found", "nothing; if the addresses are in a file, write auto#file=PATH")
     for name, reason in found.skipped.items():
@@ -78,6 +79,13 @@ def explained_auto(auto: Target, found: Discovery) -> Iterator[str]:
     else:
         yield _line("ready proves", "each server answers; the gate sends no credentials")
     yield from _options(auto)
+
+
+def _withheld(target: Target) -> Iterator[str]:
+    """Yield the warning about a login, if it does not depend on the server."""
+    no_login = target.inference and target.inference.no_login
+    if no_login and no_login.is_certain:
+        yield _line("warning", no_login.warning)
 
 
 def _condition(group: Group) -> str:
@@ -133,6 +141,7 @@ def _target(target: Target, files: Files) -> Iterator[str]:
         yield _line("variables", ", ".join(target.inference.settings))
     if target.inference and target.inference.check is Check.ANSWER:
         yield _line("ready proves", "the server answers; the gate sends no credentials")
+        yield from _withheld(target)
         yield from _schedule(target)
         return
     # Both texts describe the scheme. An option can weaken or reverse them, as #insecure and #absent

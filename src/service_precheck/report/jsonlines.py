@@ -14,7 +14,14 @@ from typing import NamedTuple
 
 from service_precheck.core.text import escaped
 from service_precheck.engine.reports import Progress
-from service_precheck.engine.state import ExitStatus, Outcome, State, blocking, unready_optional
+from service_precheck.engine.state import (
+    ExitStatus,
+    Outcome,
+    State,
+    blocking,
+    unchecked_logins,
+    unready_optional,
+)
 from service_precheck.system import clock, signals
 
 from . import suffix
@@ -108,6 +115,7 @@ class JsonLines:
     ) -> None:
         result = RESULTS.get(status, "signal")
         fields = _blocking(states, waited) | {"started_without": started_without}
+        fields["unchecked_logins"] = tuple(unchecked_logins(states))
         self._event("end", status=status, result=result, seen=seen, **fields)
 
     def _ended_by(self, number: int) -> None:
@@ -146,6 +154,7 @@ def _dependency(state: State) -> dict[str, object]:
         "target": state.target,
         "hint": state.verdict and (state.verdict.hint or None),
         "login_unchecked": state.login_unchecked,
+        "warning": state.verdict and (state.verdict.warning or None),
         "attempts": state.attempts,
         "waited": round(state.waited, 3),
         "retry_in": None if state.retry_in is None else round(state.retry_in, 3),
@@ -163,6 +172,7 @@ def _brief(state: State) -> dict[str, object]:
         "cause": state.cause,
         "seen": state.verdict and state.verdict.seen,
         **suffix.location(state),
+        **({"login_reason": state.login_reason} if state.login_reason else {}),
     }
 
 

@@ -13,7 +13,7 @@ import time
 
 from service_precheck.core.text import seconds
 from service_precheck.engine.reports import Progress
-from service_precheck.engine.state import Outcome, State, blocking
+from service_precheck.engine.state import Outcome, State, blocking, warnings
 from service_precheck.system import clock, signals
 
 from .display import Display
@@ -95,7 +95,10 @@ class Live:
             return
         before = time.thread_time()
         states, height = self._gate.states(), self._display.size().lines
-        table, below = self._table(states, self._gate.waited()), self._hints(states) + self._notes
+        table, below = (
+            self._table(states, self._gate.waited()),
+            self._hints(states) + self._remarks(states),
+        )
         self._display.draw(table.frame(height, self._gate.settings.timeout, below))
         pause = max(MIN_FRAME_SECONDS, (time.thread_time() - before) / MAX_CPU_SHARE)
         self._due = clock.monotonic() + pause
@@ -113,7 +116,7 @@ class Live:
             plain.end(outcome)
         else:
             table = self._table(outcome.states, outcome.waited)
-            self._display.finish(table.summary(self._notes + closing))
+            self._display.finish(table.summary(self._remarks(outcome.states) + closing))
         # Remove these functions only now, because they must restore the terminal if a signal
         # arrives earlier.
         signals.before_exit.remove(self._ended_by)
@@ -126,6 +129,11 @@ class Live:
             if (state.name, state.target) in self._lasting and (text := remedy(state)):
                 names.setdefault(text, name(state))
         return [f"hint for {first}: {text}" for text, first in names.items()]
+
+    def _remarks(self, states: tuple[State, ...]) -> list[str]:
+        """Return the notes and the warnings."""
+        lines = (f"warning: {name(state)}: {text}" for state in states for text in warnings(state))
+        return [*self._notes, *lines]
 
     def _replacement(self) -> Plain | None:
         """Return the plain report if the gate is or was in the background."""

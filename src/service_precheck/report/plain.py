@@ -57,6 +57,8 @@ class Plain:
         self._hinted: dict[tuple[str, str | None, str], float] = {}
         # The remedies that `lasted` has written. Many targets may have the same one.
         self._remedies: set[str] = set()
+        # The warnings in the log. The hosts in a list have the same one.
+        self._warnings: set[str] = set()
         # The last reason in the log for each target, and when it was written.
         self._explained: dict[str, tuple[str, float]] = {}
         self.verbose = verbose and not quiet
@@ -76,6 +78,9 @@ class Plain:
         # no line for a group or an expired timeout.
         if not self.verbose or state.members or state.failed or state.skipped:
             self._explain([f"{word(state)}: {log_line(state, brief=True)}"], [state])
+        if state.verdict and state.verdict.warning and state.verdict.warning not in self._warnings:
+            self._warnings.add(state.verdict.warning)
+            self._lines(f"  warning: {suffix.defused(state.verdict.warning)}")
         if _urgent_hint(state) or state.cause in URGENT_CAUSES or state.skipped:
             self._lines(*self._hints([state]))
 

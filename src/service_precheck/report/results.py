@@ -48,6 +48,8 @@ def _details(state: State, width: int | None) -> Iterator[str]:
     texts = [words.brief_reason(state)]
     if state.cause is not None and state.verdict is not None and state.verdict.hint:
         texts.append(f"hint: {state.verdict.hint}")
+    if state.verdict is not None and state.verdict.warning:
+        texts.append(f"warning: {state.verdict.warning}")
     for text in texts:
         if width and len(text) > width:
             yield from wrap(text, width, break_long_words=False, break_on_hyphens=False)
@@ -82,5 +84,7 @@ def _dependency(state: State) -> dict[str, object]:
         "seen": None if verdict is None else verdict.seen,
         "hint": (verdict.hint or None) if verdict is not None else None,
         "login_unchecked": state.login_unchecked,
+        "login_reason": state.login_reason or None,
+        "warning": (verdict.warning or None) if verdict is not None else None,
         "members": [_dependency(member) for member in state.members],
     }

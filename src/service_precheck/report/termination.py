@@ -8,9 +8,10 @@ A gate that opens leaves its result there, which `why` and `lint` read without t
 
     open after 1 min: started without redis://cache:6379
     redis://cache:6379: skipped [name-not-found] {found-in=REDIS_URL}
+    amqp://mq:5672/: login not checked: there is no password for AMQP_HOST
     waited 12 s for postgresql://db:5432, last cause: starting
 
-These lines do not quote the servers, so that many of them fit.
+These lines are short, so that many of them fit.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from service_precheck.arguments import TERMINATION_LOG
 from service_precheck.core.causes import Cause
 from service_precheck.core.text import seconds
 from service_precheck.engine.reports import Progress
-from service_precheck.engine.state import Outcome, State
+from service_precheck.engine.state import Outcome, State, unchecked_logins
 from service_precheck.system import clock, threads
 from service_precheck.system.files import NONBLOCKING
 
@@ -98,8 +99,9 @@ class TerminationLog:
             lines = [sentence(outcome), *reasons(outcome.states, "", for_log=True)]
         elif self._keeps_result:
             skipped = map(_skipped_line, leaves(outcome.started_without))
+            unchecked = map(_unchecked_line, unchecked_logins(outcome.states))
             longest_first = reversed(self._waits.values())
-            lines = [sentence(outcome), *skipped, *longest_first]
+            lines = [sentence(outcome), *skipped, *unchecked, *longest_first]
         self.write("\n".join(lines))
 
     def write(self, text: str) -> None:
@@ -128,3 +130,8 @@ def _skipped_line(state: State) -> str:
     text = f"{name(state)}: skipped [{state.cause or Cause.NOT_READY}]"
     fields = {suffix.FOUND_IN: ",".join(state.found_in)} if state.found_in else {}
     return suffix.with_fields(text, name(state), fields)
+
+
+def _unchecked_line(state: State) -> str:
+    """Return the line about a dependency to which the gate has not logged in."""
+    return f"{name(state)}: login not checked: {suffix.defused(state.login_reason)}"

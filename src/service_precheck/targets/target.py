@@ -392,18 +392,37 @@ class Check(Enum):
     LOGIN = auto()
 
 
+class NoLogin(NamedTuple):
+    """Why a target from discovery has no credentials.
+
+    reason: completes the sentence "the gate does not log in, because ...".
+    warning: the whole sentence with the target to write; "" if the user has not asked for a login.
+    is_certain: True if the application logs in, even if the server does not show that it must.
+    """
+
+    reason: str
+    warning: str = ""
+    is_certain: bool = False
+
+
 class Inference(NamedTuple):
     """How to probe a target that discovery has put together from the application's settings.
 
     settings: the names of the settings that it has used. The first one has the address.
     is_assumed: True if the server may be PostgreSQL or MySQL, and this target is one of the two.
     is_demanding: True if the user's options ask for more than an answer.
+    no_login: set if the target has no credentials.
+    tls_settings: the names of the separate settings for TLS.
+    empty_password: the name of the setting for the password, if it is empty.
     """
 
     settings: tuple[str, ...] = ()
     check: Check = Check.LOGIN
     is_assumed: bool = False
     is_demanding: bool = False
+    no_login: NoLogin | None = None
+    tls_settings: tuple[str, ...] = ()
+    empty_password: str = ""
 
 
 class Target(Immutable):

@@ -38,7 +38,8 @@ def cause(variables: dict[str, str]) -> str | None:
     forms = ("auto#login", f"env({next(iter(variables))})")
     first, second = (ask_with(form, **variables) for form in forms)
     assert first.cause == second.cause, (first, second)
-    assert "not checked" not in first.seen + second.seen
+    assert not first.login_unchecked
+    assert not second.login_unchecked
     return first.cause
 
 
@@ -65,6 +66,37 @@ def test_postgresql(tmp_path: Path) -> None:
         server.sql("CREATE DATABASE shop")
         (tmp_path / "password").write_text(variables.pop("POSTGRES_PASSWORD"))
         assert cause(variables | {"POSTGRES_PASSWORD_FILE": f"{tmp_path}/password"}) is None
+
+
+def test_a_password_with_another_prefix() -> None:
+    """The gate opens with a warning, and the target in it waits for the user."""
+    with PostgreSQL() as server:
+        variables = login("POSTGRES", server.address)
+        variables["DB_HOST"] = variables.pop("POSTGRES_HOST")
+        done = run("auto#login", env=variables)
+        assert done.status == 0
+        (warning,) = (line for line in done.stderr.splitlines() if " warning: " in line)
+        proposed = warning.rpartition(" ")[2].replace("=NAME", "=env(POSTGRES_USER)")
+        targets = ("auto#login", proposed.replace("VARIABLE", "POSTGRES_PASSWORD"))
+        assert "[auth-refused]" in run("check", *targets, command=CLI, env=variables).stdout
+        server.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
+        done = run(*targets, env=variables)
+        assert (done.status, "warning" in done.stderr) == (0, False)
+
+
+def test_hints_name_the_setting(enter: Enter) -> None:
+    """The user has written no target, so advice about its scheme or its options would not help."""
+    for prefix, address in (
+        ("POSTGRES", enter(PostgreSQL()).address),
+        ("MYSQL", enter(MariaDB()).place),
+    ):
+        verdict = ask_with("auto#login", **login(prefix, address, PASSWORD=""))
+        assert verdict.hint.startswith(f"{prefix}_PASSWORD is empty")
+    cache = enter(Redis("--requirepass", PASSWORD))
+    for form in ("auto#login", "env(REDIS_HOST)"):
+        verdict = ask_with(form, **login("REDIS", cache.place, TLS="true"))
+        assert "REDIS_TLS" in verdict.hint
+        assert "redis://" not in verdict.hint
 
 
 def test_a_password_with_a_line_break() -> None:
@@ -246,7 +278,7 @@ def test_clickhouse(authority: Authority, tmp_path: Path) -> None:
         assert ask_with("env(CLICKHOUSE_HOST)#database=system", **variables).ready
         variables["CLICKHOUSE_HOST"] = f"127.0.0.1:{server.native}"
         verdict = ask_with("env(CLICKHOUSE_HOST)", **variables)
-        assert (verdict.ready, "the login was not checked" in verdict.seen) == (True, True)
+        assert (verdict.ready, verdict.login_unchecked) == (True, True)
 
 
 def test_an_object_store() -> None:

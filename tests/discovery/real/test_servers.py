@@ -7,7 +7,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from harness.attempts import ask_auto
+from harness.attempts import ask_auto, ask_with
 from harness.brokers import Mosquitto, Nats
 from harness.clickhouse import ClickHouse
 from harness.daemon import Daemon
@@ -44,6 +44,14 @@ def assert_ready(variable: str, *values: str) -> None:
         assert verdict.ready, (value, verdict)
 
 
+def warns(variable: str, value: str) -> bool:
+    """Return True if `auto#login` opens with a warning, because the server requires a login."""
+    verdict = ask_with("auto#login", **{variable: value})
+    assert verdict.ready, verdict
+    assert verdict.login_unchecked == bool(verdict.warning)
+    return verdict.login_unchecked
+
+
 @pytest.mark.smoke
 @pytest.mark.parametrize("rule", ["host all all all scram-sha-256", "hostssl all all all cert"])
 def test_postgresql(rule: str, authority: Authority) -> None:
@@ -54,6 +62,13 @@ def test_postgresql(rule: str, authority: Authority) -> None:
         assert_ready("DB_URL", f"postgres://shopper:pw@{server.address}/x?sslmode=verify-full")
         assert_ready("DB_HOST", server.address)
         assert "shopper" not in server.log
+        assert warns("PGHOST", server.address)
+
+
+def test_postgresql_that_trusts_its_clients() -> None:
+    """It refuses the user that the gate invents, but needs no password."""
+    with PostgreSQL(hba=("local all postgres trust", "host all all all trust")) as server:
+        assert not warns("PGHOST", server.address)
 
 
 def test_postgresql_that_accepts_no_connections() -> None:
@@ -68,6 +83,8 @@ def test_mysql(enter: Enter) -> None:
     """MariaDB needs a password, and MySQL needs TLS, too."""
     for server in (enter(MariaDB()), enter(MySQL("--require-secure-transport=ON"))):
         assert_ready("DB_URL", server.place, f"mysql://a:b@{server.place}?ssl-mode=VERIFY_IDENTITY")
+        assert warns("MYSQL_HOST", server.place)
+        assert warns("DB_HOST", server.place)
 
 
 @pytest.mark.smoke
@@ -79,6 +96,11 @@ def test_redis(enter: Enter, untrusted: Certificate, authority: Authority) -> No
     others = (Redis("--requirepass", "secret"), Sentinel(plain), secure)
     places = [enter(server).place for server in others]
     assert_ready("REDIS_URL", plain.place, *places, f"rediss://{secure.place}")
+    assert [warns("REDIS_URL", place) for place in (plain.place, *places[:2])] == [
+        False,
+        True,
+        False,
+    ]
 
 
 def test_redis_that_loads_its_data() -> None:
@@ -101,12 +123,16 @@ def test_memcached(untrusted: Certificate, tmp_path: Path) -> None:
     for options in ((), ("--enable-sasl",), tls):
         with memcached(*options, SASL_CONF_PATH=str(tmp_path)) as (_, port):
             assert_ready("MEMCACHE_SERVERS", f"127.0.0.1:{port}")
+            assert warns("MEMCACHE_SERVERS", f"127.0.0.1:{port}") == ("--enable-sasl" in options)
 
 
 def test_mongodb(authority: Authority) -> None:
     """The settings need not show that the server requires TLS."""
     with MongoDB(login=("app", "secret")) as server:
         assert_ready("MONGO_URL", server.place)
+        assert warns("MONGO_URL", server.place)
+    with MongoDB() as server:
+        assert not warns("MONGO_URL", server.place)
     with MongoDB(authority=authority, demand=True) as server:
         assert_ready("MONGO_URL", server.place, f"mongodb://{server.place}/?tls=true")
 
@@ -115,6 +141,7 @@ def test_rabbitmq(authority: Authority) -> None:
     """The broker always requires a password."""
     with RabbitMQ(authority=authority) as server:
         assert_ready("AMQP_URL", server.place, server.tls_place, f"amqps://{server.tls_place}")
+        assert warns("AMQP_URL", server.place)
 
 
 def test_kafka(untrusted: Certificate, authority: Authority) -> None:
@@ -129,6 +156,8 @@ def test_kafka(untrusted: Certificate, authority: Authority) -> None:
     }
     with Kafka(1, listeners, settings) as cluster:
         assert_ready("KAFKA_BROKERS", *map(cluster.where, listeners))
+        warned = [name for name in listeners if warns("KAFKA_BROKERS", cluster.where(name))]
+        assert warned == ["LOGIN"]
 
 
 def test_nats(untrusted: Certificate, tmp_path: Path, enter: Enter) -> None:
@@ -141,6 +170,7 @@ def test_nats(untrusted: Certificate, tmp_path: Path, enter: Enter) -> None:
     )
     places = [enter(server).wait_listening().place for server in servers]
     assert_ready("NATS_URL", *places, *(f"tls://{place}" for place in places[2:]))
+    assert [warns("NATS_URL", place) for place in places[:2]] == [False, True]
 
 
 def test_mqtt(untrusted: Certificate, tmp_path: Path, enter: Enter) -> None:
@@ -148,12 +178,14 @@ def test_mqtt(untrusted: Certificate, tmp_path: Path, enter: Enter) -> None:
     plain = enter(Mosquitto(tmp_path)).wait_listening().place
     secure = enter(Mosquitto(tmp_path, certificate=untrusted)).wait_listening().place
     assert_ready("MQTT_URL", plain, secure, f"mqtts://{secure}")
+    assert warns("MQTT_URL", plain)
 
 
 def test_zookeeper(untrusted: Certificate) -> None:
     """The port for TLS is silent. A server without a quorum closes, but is not ready."""
     with ZooKeeper(tls=untrusted) as server:
         assert_ready("ZK_HOSTS", server.place, f"127.0.0.1:{server.secure_port}")
+        assert not warns("ZK_HOSTS", server.place)
     with Ensemble(3, started=False) as ensemble:
         alone = ensemble.servers[0]
         alone.start()
@@ -165,10 +197,12 @@ def test_etcd(untrusted: Certificate, authority: Authority) -> None:
     """One member requires a password, and the other a client certificate."""
     with Etcd() as server:
         server.wait_serving()
+        assert not warns("ETCD_ENDPOINTS", f"http://{server.place}")
         server.ctl("user", "add", "root:secret")
         server.ctl("user", "grant-role", "root", "root")
         assert server.ctl("auth", "enable").returncode == 0
         assert_ready("ETCD_ENDPOINTS", f"http://{server.place}")
+        assert warns("ETCD_ENDPOINTS", f"http://{server.place}")
     with Etcd(certificate=untrusted, demand=authority) as server:
         server.wait_until(lambda: "serving client traffic securely" in server.log)
         assert_ready("ETCD_ENDPOINTS", server.place, f"https://{server.place}")
@@ -178,14 +212,17 @@ def test_cassandra(authority: Authority) -> None:
     """Both ports require a password."""
     with Cassandra(settings=LOGINS | encryption(authority)) as node:
         assert_ready("CASSANDRA_SEEDS", node.place, f"{node.host}:{node.secure_port}")
+        assert warns("CASSANDRA_SEEDS", node.place)
 
 
 def test_elasticsearch(authority: Authority) -> None:
     """With the Security plugin, OpenSearch requires TLS and a password."""
     with Elasticsearch7() as node:
         assert_ready("ES_URL", f"http://{node.place}")
+        assert not warns("ES_URL", f"http://{node.place}")
     with SecuredOpenSearch(authority) as secured:
         assert_ready("OPENSEARCH_URL", secured.place, f"https://{secured.place}")
+        assert warns("OPENSEARCH_URL", f"https://{secured.place}")
 
 
 def test_clickhouse(untrusted: Certificate, tmp_path: Path) -> None:

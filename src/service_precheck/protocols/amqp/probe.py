@@ -25,7 +25,7 @@ from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.core.verdict import Verdict, ready
+from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
@@ -103,7 +103,7 @@ def _check(target: Target, client: Client, password: str) -> Verdict:
     elif user:
         client.log_in(broker, "PLAIN", messages.raw(f"\0{user}\0{password}"))
     else:
-        return ready(
+        return requires_login(
             f"{client.peer} ({broker.name}) answers and requires authentication ({NO_LOGIN})"
         )
     client.send(messages.method(0, messages.OPEN, messages.short(vhost(target)), bytes(2)))

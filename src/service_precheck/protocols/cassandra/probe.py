@@ -20,7 +20,7 @@ from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, NotReady, blocked, cannot_log_in, invalid
 from service_precheck.core.secrets import printable
-from service_precheck.core.verdict import Verdict, ready
+from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.probe_steps import connections, hosts
@@ -59,13 +59,13 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the hosts passes all checks. Raises NotReady."""
     connections.try_tls_files(target, attempt)
     check_host = partial(_check_host, target)
-    return ready(hosts.first(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE))
+    return hosts.first(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
 
 
 def _check_host(
     target: Target, host: str, port: int, attempt: Attempt, version: int = DEFAULT_VERSION
-) -> str:
-    """Check the node at a host, and return a description of the results. Raises NotReady."""
+) -> Verdict:
+    """Check the node at a host. Raises NotReady."""
     hint = "if this port requires TLS, add #tls"
     with connections.connect(target, attempt, host, port) as connection:
         try:
@@ -79,7 +79,7 @@ def _check_host(
     return _check_host(target, host, port, attempt, other)
 
 
-def _check_node(target: Target, client: Client) -> str:
+def _check_node(target: Target, client: Client) -> Verdict:
     keyspace, user = target.path.strip("/"), target.login_user
     authenticator = client.start()
     if authenticator and not user:
@@ -88,7 +88,7 @@ def _check_node(target: Target, client: Client) -> str:
             raise blocked(Cause.AUTH_REQUIRED, seen, "log in with #user= and #password-file=")
         if keyspace:
             seen += ", so the keyspace was not checked"
-        return f"{seen} ({security.NO_LOGIN})"
+        return requires_login(f"{seen} ({security.NO_LOGIN})")
     proven = [_log_in(target, client, authenticator)] if user else []
     description, tokens = _describe(client)
     proven.append("answers queries")
@@ -97,7 +97,7 @@ def _check_node(target: Target, client: Client) -> str:
         proven.append(f"has the keyspace {keyspace}")
     if target[TABLE]:
         proven.append(_read_table(target, client, tokens))
-    return f"{client.peer} {', '.join(proven)} ({description})"
+    return ready(f"{client.peer} {', '.join(proven)} ({description})")
 
 
 def _log_in(target: Target, client: Client, authenticator: str) -> str:

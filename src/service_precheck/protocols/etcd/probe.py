@@ -15,7 +15,7 @@ from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.core.verdict import Verdict, ready
+from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net import grpc
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
@@ -73,15 +73,16 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if target[MEMBER]:
         found = hosts.every(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
         return _compare(found)
-    _, seen = hosts.first(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
-    return ready(seen)
+    _, verdict = hosts.first(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
+    return verdict
 
 
-def _compare(found: list[tuple[Client, str]]) -> Verdict:
+def _compare(found: list[tuple[Client, Verdict]]) -> Verdict:
     """Return ready if the hosts are different members of one cluster. Learners never serve."""
-    first, seen = found[0]
+    first, verdict = found[0]
+    seen = verdict.seen
     if len(found) == 1:
-        return ready(f"{seen}, is a voting member")
+        return verdict.replace(seen=f"{seen}, is a voting member")
     members: dict[int, Client] = {}
     for client, _ in found:
         if not client.cluster:
@@ -104,8 +105,8 @@ def _compare(found: list[tuple[Client, str]]) -> Verdict:
     return ready(f"{seen}; {peers} all serve, as {len(members)} voting members of one cluster")
 
 
-def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> tuple[Client, str]:
-    """Check the member at a host. Return its client, and a description of the results."""
+def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> tuple[Client, Verdict]:
+    """Check the member at a host. Return its client, and the verdict."""
     # Until a member has joined its cluster, it accepts connections but does not even start TLS.
     with amending(Cause.NO_REPLY, hint=_hint(target)):
         connection = connections.connect(target, attempt, host, port, alpn="h2")
@@ -117,7 +118,7 @@ def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> tuple
             accepted = f"accepts the login of {printable(user, 60)}"
             is_checked = client.log_in(user, credentials.password(target))
             details.append(accepted if is_checked else "has authentication disabled")
-        proven = _read(target, client)
+        read = _read(target, client)
         version, alarms = client.version_and_alarms(needs_alarms=target[ALARMS])
         channel.goodbye()
     if alarms:
@@ -128,11 +129,12 @@ def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> tuple
     elif target[ALARMS]:
         details.append("reports no alarm")
     release = f" (etcd {printable(version, 20)})" if version else ""
-    return client, ", ".join((f"{client.peer} {proven}{release}", *details))
+    seen = ", ".join((f"{client.peer} {read.seen}{release}", *details))
+    return client, read.replace(seen=seen)
 
 
-def _read(target: Target, client: Client) -> str:
-    """Send a linearizable read, and return a description of the result. Raises NotReady."""
+def _read(target: Target, client: Client) -> Verdict:
+    """Send a linearizable read, and return a verdict without the peer. Raises NotReady."""
     key = target[KEY]
     shown = printable(key or _ANY_KEY, 100)
     # To compare the clusters of several hosts, the probe needs the IDs in a successful reply.
@@ -152,15 +154,13 @@ def _read(target: Target, client: Client) -> str:
             raise NotReady(error.verdict.replace(hint=hint)) from error
         if must_read or cause not in (Cause.FORBIDDEN, Cause.AUTH_REQUIRED):
             raise
-        login = (
-            f", requires authentication ({security.NO_LOGIN})"
-            if cause == Cause.AUTH_REQUIRED
-            else ""
-        )
-        return f"has a majority for reads{login}"
+        seen = "has a majority for reads"
+        if cause == Cause.AUTH_REQUIRED:
+            return requires_login(f"{seen}, requires authentication ({security.NO_LOGIN})")
+        return ready(seen)
     if key and not exists:
         raise blocked(Cause.MISSING_OBJECT, f"{client.peer} has no key {shown}")
-    return f"has the key {shown}" if key else "serves linearizable reads"
+    return ready(f"has the key {shown}" if key else "serves linearizable reads")
 
 
 def _hint(target: Target) -> str:

@@ -20,7 +20,7 @@ from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.core.verdict import Verdict, ready
+from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.addresses import host_port, is_address, is_name
 from service_precheck.net.attempt import Attempt
 from service_precheck.probe_steps.connections import try_tls_files
@@ -89,7 +89,7 @@ def _without_login(client: Client, spec: Spec) -> Verdict:
     if spec.topics or spec.brokers:
         hint = "log in with #user= and #password-file=, or with #token-file= or #token-url="
         raise blocked(Cause.AUTH_REQUIRED, f"{seen} ({mechanisms})", hint)
-    return ready(f"{seen} ({mechanisms}; {NO_LOGIN})")
+    return requires_login(f"{seen} ({mechanisms}; {NO_LOGIN})")
 
 
 def _check_brokers(

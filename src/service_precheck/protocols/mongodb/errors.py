@@ -12,11 +12,10 @@ from .member import HostPort, Member, Role
 from .options import Spec
 
 # The codes are those of MongoDB's `error_codes.yml`.
-_BAD_VALUE, _UNAUTHORIZED = 2, 13
+_BAD_VALUE, _UNAUTHORIZED, _ATLAS_ERROR = 2, 13, 8000
 _CAUSES = {
     **dict.fromkeys((1, 91, 94, 11600), Cause.NOT_READY),
-    # 8000 comes from MongoDB Atlas.
-    **dict.fromkeys((11, 18, 8000), Cause.AUTH_REFUSED),
+    **dict.fromkeys((11, 18, _ATLAS_ERROR), Cause.AUTH_REFUSED),
     # The server lacks the login mechanism, or requires an API version (requireApiVersion).
     **dict.fromkeys((334, 498870), Cause.UNSUPPORTED),
     **dict.fromkeys((11602, 13436), Cause.STARTING),
@@ -38,6 +37,11 @@ _RANKS = (Cause.NO_LEADER, Cause.STARTING, Cause.NOT_READY, Cause.READ_ONLY)
 _FIRST, _LATER, _LAST = -1, len(_RANKS), len(_RANKS) + 1
 _LOOKING_UP = {Cause.RESOLVER_FAILURE, Cause.RESOLVER_TIMEOUT}
 _CONNECTING = {*_LOOKING_UP, *NOBODY, *NOT_REACHED, Cause.CLOSED_EARLY, Cause.NO_REPLY}
+
+
+def requires_login(error: ServerError) -> bool:
+    """Return True if a command without a login has failed for that reason."""
+    return error.code in (_UNAUTHORIZED, _ATLAS_ERROR)
 
 
 def explain(error: ServerError, peer: str, source: str, *, uses_scram: bool = False) -> NotReady:

@@ -13,7 +13,7 @@ member counts only if the probe reached it by its name in that configuration.
 from service_precheck.connections.services.mongodb import QUERY
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.verdict import Verdict, ready
+from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
 from service_precheck.probe_steps.connections import connect, try_tls_files
 from service_precheck.system import clock
@@ -53,7 +53,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     tried: set[HostPort] = set()
     members: list[Member] = []
     failures: dict[HostPort, Verdict] = {}
-    proof = ""
+    proof, is_login_required = "", False
     while waiting and len(tried) < MAX_SERVERS:
         is_proven = bool(proof) and len(serving(members, spec.uses_discovery)) >= spec.min_members
         if is_proven:
@@ -75,6 +75,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
                     member = _hello(client, address, spec)
                     if not proof and _is_suitable(member, spec):
                         proof = _prove(target, spec, client, member)
+                        is_login_required = _requires_login(target, spec, client)
                 except ServerError as error:
                     database = spec.source if spec.user else ""
                     scram = spec.mechanism != "PLAIN"
@@ -97,7 +98,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         raise blocked(Cause.TOO_FEW, seen)
     if spec.min_members:
         proof += f"; {count} member{' serves' if count == 1 else 's serve'} clients"
-    return ready(proof)
+    return requires_login(proof) if is_login_required else ready(proof)
 
 
 def _hello(client: Client, address: HostPort, spec: Spec) -> Member:
@@ -150,6 +151,21 @@ def _prove(target: Target, spec: Spec, client: Client, member: Member) -> str:
         proof = f"{client.peer} is {member} and {does} ({NO_LOGIN})"
     client.run({"ping": 1})
     return proof
+
+
+def _requires_login(target: Target, spec: Spec, client: Client) -> bool:
+    """Return True if the server has access control, which does not apply to `hello` and `ping`.
+
+    The server logs the refused command, so the probe sends it only if a warning depends on it.
+    """
+    no_login = target.inference and target.inference.no_login
+    if spec.has_login or not (no_login and no_login.warning):
+        return False
+    try:
+        client.run({"listDatabases": 1, "nameOnly": True})
+    except ServerError as error:
+        return errors.requires_login(error)
+    return False
 
 
 def _add_listed(waiting: list[HostPort], tried: set[HostPort], member: Member, spec: Spec) -> None:

@@ -27,7 +27,7 @@ from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.core.verdict import Verdict, ready
+from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
@@ -157,12 +157,14 @@ def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
     if spec.tls == "require":
         tls.start_tls(target, server, checked=True)
     refusal = log_in_as_unknown_user(server, _unknown_user(target))
-    if refusal is not None:
-        if not errors.refuses_login(refusal):
-            raise refusal
-        if "ProxySQL Error" in refusal.message:
-            return ready(f"{server.peer} is a proxy that handles logins; {BEHIND_PROXY}")
-    return ready(f"{server.peer} handles logins ({server.greeting.product}; {NO_LOGIN})")
+    seen = f"{server.peer} handles logins ({server.greeting.product}; {NO_LOGIN})"
+    if refusal is None:
+        return ready(seen)
+    if not errors.refuses_login(refusal):
+        raise refusal
+    if "ProxySQL Error" in refusal.message:
+        seen = f"{server.peer} is a proxy that handles logins; {BEHIND_PROXY}"
+    return requires_login(seen)
 
 
 def _unknown_user(target: Target) -> str:

@@ -22,7 +22,7 @@ from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.core.verdict import Verdict, ready
+from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
@@ -114,6 +114,7 @@ def _start_tls(target: Target, spec: Spec, server: Client) -> None:
 def _check_without_login(spec: Spec, server: Client) -> Verdict:
     """Check that the server handles logins. To find out, start a login and do not finish it."""
     server.start(user=NAME, database=spec.database or "postgres", **spec.session)
+    method = None
     try:
         method, _ = login.receive_request(server)
         if method == Authentication.OK:
@@ -121,16 +122,18 @@ def _check_without_login(spec: Spec, server: Client) -> Verdict:
     except ServerError as error:
         if not errors.refuses_client(error):
             raise
+        seen = f"{server.peer} handles logins ({security.NO_LOGIN})"
         if error.from_pooler:
-            return ready(f"{server.peer} is a pooler that handles logins; {security.BEHIND_PROXY}")
-        return ready(f"{server.peer} handles logins ({security.NO_LOGIN})")
+            seen = f"{server.peer} is a pooler that handles logins; {security.BEHIND_PROXY}"
+        # A server that trusts its clients refuses only the name of our user.
+        return ready(seen) if method == Authentication.OK else requires_login(seen)
     if method == Authentication.OK:
         # A pooler may accept logins without a server, but only a server can answer a query.
         _check_state(spec, server)
         server.end()
         return ready(f"{server.peer} accepts logins without a password ({security.NO_LOGIN})")
     name = login.METHODS.get(method, f"method {method}")
-    return ready(f"{server.peer} requires authentication by {name} ({security.NO_LOGIN})")
+    return requires_login(f"{server.peer} requires authentication by {name} ({security.NO_LOGIN})")
 
 
 def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verdict:

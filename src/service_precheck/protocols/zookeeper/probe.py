@@ -18,7 +18,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, NotReady, blocked, cannot_log_in
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
-from service_precheck.core.verdict import Verdict, ready
+from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.addresses import is_address
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
@@ -129,7 +129,8 @@ def _judge(target: Target, session: SharedSession, password: str) -> Verdict:
             client.check_znode(path, read=bool(user))
     except ServerError as error:
         raise _explain(error, client.peer, printable(path), printable(user)) from error
-    if not session.end():
+    is_required = not session.end()
+    if is_required:
         # With `enforce.auth.enabled`, the server refuses everything else. The session will expire.
         proof = f", but anything else requires authentication ({security.NO_LOGIN})"
     elif path and user:
@@ -139,9 +140,10 @@ def _judge(target: Target, session: SharedSession, password: str) -> Verdict:
     else:
         proof = "; the credentials were not checked, because the target has no path" if user else ""
     servers, count = ", ".join(map(str, session.servers)), len(session.servers)
+    seen = f"{servers} are {count} voters of one ensemble and share a session{proof}"
     if count == 1:
-        return ready(f"{servers} opened a session{proof}")
-    return ready(f"{servers} are {count} voters of one ensemble and share a session{proof}")
+        seen = f"{servers} opened a session{proof}"
+    return requires_login(seen) if is_required else ready(seen)
 
 
 def _explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:

@@ -8,6 +8,7 @@ from service_precheck.catalogue.lookup import service_named
 from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
 from service_precheck.discovery.choices import logins_for, parts_of
+from service_precheck.discovery.keys import key_named
 from service_precheck.discovery.logins import Server
 from service_precheck.discovery.mentions import Mentions
 from service_precheck.discovery.search import Guess, search
@@ -23,12 +24,13 @@ from service_precheck.targets.target import (
     OPTIONAL,
     TIMEOUT,
     Given,
+    NoLogin,
     Target,
     quoted,
 )
 from service_precheck.targets.templates.template import Phrase, TargetTemplate
 
-from . import login_targets
+from . import login_targets, missing_logins
 from .tree import Builder
 from .variables import Variables
 
@@ -84,9 +86,27 @@ def discover(
     for guess in found.guesses:
         servers = logins_for(mentions, guess) if auto[LOGIN] else []
         built = [(share, _with_login(server, settings, environment)) for share, server in servers]
-        for share, node in built or [(guess, login_targets.without_login(guess.addresses))]:
+        if not built:
+            no_login = _no_login(guess, auto, mentions, environment)
+            built = [(guess, login_targets.without_login(guess.addresses, no_login))]
+        for share, node in built:
             nodes.append(_finished(node, share, auto, has_timeout))
     return Discovery(tuple(nodes), found.skipped, settings.service_links)
+
+
+def _no_login(
+    guess: Guess, auto: Target, mentions: Mentions, environment: Mapping[str, str]
+) -> NoLogin:
+    """Return why the gate has no login for a server."""
+    if not auto[LOGIN]:
+        return missing_logins.NOT_REQUESTED
+    setting = guess.settings[0]
+    try:
+        server = mentions.server_in(key_named(setting))
+    except (Skip, UsageError):
+        return missing_logins.unreadable(setting)
+    values = mentions.index.settings.values
+    return missing_logins.without_credentials(server, values, is_variable=setting in environment)
 
 
 def _replaced_by(target: Target, auto: Target, mentions: Mentions) -> Iterable[Place | str]:
@@ -126,7 +146,8 @@ def over_tls(target: Target) -> Target:
         # Its probe would begin in plain text, even with `#tls`.
         service = None
     address = Address(target.host, target.port, service, uses_tls=True)
-    return next(leaves(login_targets.without_login([address])))
+    secure = next(leaves(login_targets.without_login([address], missing_logins.NOT_REQUESTED)))
+    return secure.replace(inference=target.inference)
 
 
 def _options(guess: Guess, auto: Target, has_timeout: bool) -> Given:
@@ -162,6 +183,7 @@ def _with_login(server: Server, settings: Settings, environment: Mapping[str, st
             server, (), builder.variables, validate, is_variable=is_variable
         )
     except UsageError as error:
-        return login_targets.withholding(
+        no_login = missing_logins.in_doubt(
             server, Unsupported(error.errors[0]), is_variable=is_variable
         )
+        return login_targets.only_answering(server, no_login)

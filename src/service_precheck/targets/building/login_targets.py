@@ -34,7 +34,6 @@ from service_precheck.discovery.search import connection_to
 from service_precheck.discovery.servers import USUAL_DATABASES
 from service_precheck.discovery.settings import shown
 from service_precheck.discovery.values import Address
-from service_precheck.net.addresses import host_port
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import GroupKind, Node, leaves, map_leaves
 from service_precheck.targets.options.readiness import DATABASE
@@ -42,15 +41,15 @@ from service_precheck.targets.options.security import (
     CA,
     CREDENTIAL_OPTIONS,
     INSECURE,
-    LOGIN,
     SERVER_NAME,
     TLS,
     TOKEN_FILE,
     USER,
 )
-from service_precheck.targets.target import COMMON, Check, Form, Given, Inference, Target
+from service_precheck.targets.target import COMMON, Check, Form, Given, Inference, NoLogin, Target
 from service_precheck.targets.templates.template import OptionTemplate, TargetTemplate
 
+from . import missing_logins
 from .connections import doubt_about, names_password, targets_for
 from .options import read_options
 from .single import for_connection, group_of, read_single, without_corrected_address, written_for
@@ -68,18 +67,6 @@ _PASSWORD_OPTIONS = (
     *("sentinel-password", "sentinel-password-env", "sentinel-password-file"),
 )
 _TOKEN_OPTIONS = (TOKEN_FILE.name, "api-key-file")
-# The options that settle a doubt.
-_REMEDIES = {
-    Remedy.USER: "#user=NAME",
-    Remedy.PASSWORD: "#password-env=VARIABLE",
-    Remedy.DATABASE: "#database=NAME",
-    Remedy.PRIMARY: "#sentinel=NAME",
-    Remedy.SETTING: "",
-    Remedy.CA: "#ca=PATH",
-    Remedy.CERT: "#cert=PATH",
-    Remedy.KEY: "#cert=PATH#key=PATH",
-    Remedy.TLS: "#tls",
-}
 
 
 class Request(Enum):
@@ -98,7 +85,7 @@ class LogIn(NamedTuple):
 
 
 class CheckAnswer(NamedTuple):
-    """Check the server as plain `auto` does."""
+    """Check the server as plain `auto` does, and warn if it requires a login."""
 
 
 class Withhold(NamedTuple):
@@ -216,13 +203,18 @@ def for_server(
     common = tuple(pair for pair in alternatives[0].written.given if pair[0] in _COMMON)
     match _decide(alternatives, request):
         case LogIn():
-            return _logging_in(server, alternatives, request, validate)
+            no_login = None
+            if not any(map(has_login, server.connections)):
+                no_login = missing_logins.without_credentials(server, variables.values)
+            return _logging_in(server, alternatives, request, validate, no_login)
         case CheckAnswer():
-            return without_login(server.addresses, common, server.connections[0].sources.address)
+            no_login = missing_logins.without_credentials(server, variables.values)
+            return only_answering(server, no_login, common)
         case Withhold(reason):
-            return withholding(server, reason, common, is_variable=is_variable)
+            no_login = missing_logins.in_doubt(server, reason, is_variable=is_variable)
+            return only_answering(server, no_login, common)
         case Reject(reason):
-            advice = _way_to_log_in(server, reason, is_variable=is_variable)
+            advice = missing_logins.way_to_log_in(server, reason, is_variable=is_variable)
             raise UsageError(reason.error._replace(correction=f"{advice}; keep the other options"))
 
 
@@ -256,9 +248,13 @@ def _lacks_tls(connection: Connection, written: Target) -> Unsupported | None:
 
 
 def _logging_in(
-    server: Server, alternatives: list[_Alternative], request: Request, validate: Validate
+    server: Server,
+    alternatives: list[_Alternative],
+    request: Request,
+    validate: Validate,
+    no_login: NoLogin | None,
 ) -> Node:
-    """Return the targets for `LogIn`."""
+    """Return the targets for `LogIn`. `no_login` is set if the settings have no password."""
     possible = {connection.scheme for connection in server.connections}
     is_assumed = possible >= {service.name for service in USUAL_DATABASES}
     nodes, errors = [], []
@@ -269,6 +265,9 @@ def _logging_in(
             _check_for(found, server),
             is_assumed=is_assumed,
             is_demanding=request is Request.MORE,
+            no_login=None if names_password(written) else no_login,
+            tls_settings=tuple(map(shown, found.sources.tls)),
+            empty_password="" if names_password(written) else shown(found.sources.empty_password),
         )
         try:
             nodes.append(validate(_targets(connection, written, inference)))
@@ -332,9 +331,11 @@ def _targets(connection: Connection, written: Target, inference: Inference) -> N
     return map_leaves(targets_for(connection, written), finished)
 
 
-def without_login(addresses: list[Address], given: Given = (), names: tuple[str, ...] = ()) -> Node:
+def without_login(
+    addresses: list[Address], no_login: NoLogin, given: Given = (), names: tuple[str, ...] = ()
+) -> Node:
     """Return the targets of plain `auto` for some alternatives, which the settings `names` have."""
-    inference = Inference(tuple(map(shown, names)), Check.ANSWER)
+    inference = Inference(tuple(map(shown, names)), Check.ANSWER, no_login=no_login)
     targets = [
         target.replace(given=target.given + given, inference=inference)
         for address in addresses
@@ -343,40 +344,9 @@ def without_login(addresses: list[Address], given: Given = (), names: tuple[str,
     return _any_of(targets)
 
 
-def withholding(
-    server: Server, reason: Unsupported, given: Given = (), *, is_variable: bool
-) -> Node:
-    """Return the targets of plain `auto` for a server, with one warning that explains the doubt."""
-    advice = _way_to_log_in(server, reason, is_variable=is_variable)
-    note = f"the gate does not log in, because {reason.error.problem}; {advice}"
-    node = without_login(server.addresses, given, server.connections[0].sources.address)
-    first = next(leaves(node))
-    noted = first.replace(notes=(note,))
-    return map_leaves(node, lambda target: noted if target is first else target)
-
-
-def _way_to_log_in(server: Server, reason: Unsupported, *, is_variable: bool) -> str:
-    """Return the advice to write a target that leaves no doubt."""
-    connection, address = server.connections[0], server.addresses[0]
-    service, variable = service_named(connection.scheme), f"env({shown(server.setting)})"
-    if is_variable and reason.unless in _REMEDIES:
-        return f"to log in, write {variable}{_REMEDIES[reason.unless]}"
-    if is_variable and reason.unless is Remedy.TLS_MODE and service and service.probe:
-        return f"to log in, write {_targets_with_tls(variable, service, server.own_mode)}"
-    path = "/DATABASE" if connection.database else ""
-    target = f"{connection.scheme}://{host_port(address.host, address.port or 0)}{path}{LOGIN}"
-    return f"to log in, write {target}, with the TLS options that it needs"
-
-
-def _targets_with_tls(variable: str, service: KnownService, own_mode: Tls) -> str:
-    """Return the strict target, and then the lax one, unless the server's own string forbids it."""
-    strict, lax = (
-        ("#tls=require", "#tls=prefer") if service.negotiates_tls else ("#tls", "#tls=false")
-    )
-    advice = f"{variable}{strict} (add #ca=PATH for a private authority, or #insecure for any)"
-    if own_mode >= Tls.ENCRYPTED:
-        return advice
-    return f"{advice}, or {variable}{lax} if the application does not require TLS"
+def only_answering(server: Server, no_login: NoLogin, given: Given = ()) -> Node:
+    """Return the targets of plain `auto` for a server."""
+    return without_login(server.addresses, no_login, given, server.connections[0].sources.address)
 
 
 def _any_of(nodes: Sequence[Node]) -> Node:

@@ -1,0 +1,134 @@
+"""The gate says so if it opens without a login that the server requires."""
+
+import json
+import logging
+import os
+from contextlib import closing
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
+from harness.attempts import ask_with
+from harness.fixtures import Enter
+from harness.process import call, run
+from harness.sockets import Server, answer, close, hang, say
+from service_precheck import Monitor, wait
+from service_precheck.stack.model.containers import gate_log
+from service_precheck.targets.groups import leaves
+from tests.discovery.examples import doubt_in, nodes
+from tests.monitor.running import until
+from tests.report.reading import VALIDATOR
+
+REASON = "there is no password for REDIS_URL"
+
+
+@pytest.fixture
+def locked(enter: Enter) -> dict[str, str]:
+    """Return the variables for a Redis that requires a password, which they lack."""
+    server = enter(Server(say(b"-NOAUTH Authentication required.\r\n")))
+    return {"REDIS_URL": f"redis://{server.address}"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("output", ["plain", "live"])
+def test_the_gate_opens_and_warns_once(output: str, locked: dict[str, str], tmp_path: Path) -> None:
+    """The termination message keeps the reason. `why` takes neither text for a skipped server."""
+    log = tmp_path / "log"
+    log.touch()
+    words = (f"--output={output}", f"--termination-log={log}", "--interval=50ms", "auto#login")
+    done = run(*words, env=locked | {"COLUMNS": "400"})
+    assert done.status == 0
+    assert done.stderr.count("warning: ") == 1
+    assert "env(REDIS_URL)#password-env=VARIABLE" in done.stderr
+    assert log.read_text().endswith(f"login not checked: {REASON}")
+    assert not any(line.is_skipped or line.cause for line in gate_log.read(done.stderr))
+    assert not gate_log.read_termination_log(log.read_text())
+
+
+@pytest.mark.slow
+def test_json(locked: dict[str, str]) -> None:
+    """Both the change and the last event have the reason."""
+    done = run("--output=json", "auto#login", env=locked)
+    *_, change, end = events = [json.loads(line) for line in done.stdout.splitlines()]
+    for event in events:
+        VALIDATOR.validate(event)
+    assert (change["login_unchecked"], change["login_reason"]) == (True, REASON)
+    assert REASON in change["warning"]
+    assert [item["login_reason"] for item in end["unchecked_logins"]] == [REASON]
+
+
+def test_check(locked: dict[str, str]) -> None:
+    """The table has the warning."""
+    done = call("check", "auto#login", env=locked)
+    assert done.status == 0
+    assert f"warning: the gate does not log in, because {REASON}" in done.stdout
+
+
+@pytest.mark.slow
+def test_the_library_and_the_monitor(
+    locked: dict[str, str], caplog: pytest.LogCaptureFixture
+) -> None:
+    """Each logs the warning once, however often it probes."""
+    with patch.dict(os.environ, locked, clear=True), caplog.at_level(logging.WARNING):
+        wait("auto#login")
+        assert caplog.text.count(REASON) == 1
+        with closing(Monitor("auto#login", every=0.05)) as monitor:
+            monitor.start()
+            until(lambda: any(state.attempts > 3 for state in monitor.states()))
+            until(lambda: caplog.text.count(REASON) > 1)
+    assert caplog.text.count(REASON) == 2
+
+
+def test_plain_auto_records_it_without_a_warning(locked: dict[str, str]) -> None:
+    """The user has not asked for a login."""
+    verdict = ask_with("auto", **locked)
+    assert (verdict.login_reason, verdict.warning) == ("auto has no #login", "")
+
+
+@pytest.mark.parametrize("form", ["auto", "auto#login", "env(REDIS_HOST)"])
+def test_a_server_without_a_password(form: str, enter: Enter) -> None:
+    """It gets no remark, even if the application has a password for something else."""
+    server = enter(Server(answer(b"PING\r\n", b"+PONG\r\n", close)))
+    verdict = ask_with(form, REDIS_HOST=server.address, SMTP_PASSWORD="tulip7")
+    assert verdict.seen == f"{server.address} answers PING"
+    assert not verdict.login_unchecked
+    assert not verdict.warning
+
+
+@pytest.mark.parametrize("form", ["auto#login", "env(REDIS_HOST)"])
+def test_an_empty_password(form: str, locked: dict[str, str]) -> None:
+    """The warning names the variable."""
+    address = locked["REDIS_URL"].removeprefix("redis://")
+    verdict = ask_with(form, REDIS_HOST=address, REDIS_PASSWORD="")
+    assert verdict.login_reason == "REDIS_PASSWORD is empty"
+
+
+@pytest.mark.parametrize(
+    ("settings", "words"),
+    [
+        (
+            "DB_HOST=db | DB_PORT=25060 | POSTGRES_PASSWORD=pw",
+            "env(DB_HOST)#user=NAME#password-env",
+        ),
+        ("DB_HOST=db | DB_PORT=1433 | DB_USER=sa | DB_PASSWORD=pw", "precheck help mssql"),
+        ("CLICKHOUSE_URL=clickhouse://app:pw@logs:9000", "precheck help clickhouse"),
+        ("CACHE_HOST=kv:1234 | CACHE_PASSWORD=pw", "SCHEME://kv:1234#user="),
+        ("CLICKHOUSE_HOST=logs:9000 | PWD=/srv", ""),
+    ],
+)
+def test_a_check_of_the_port(settings: str, words: str) -> None:
+    """It cannot show whether the server requires a login, so the settings decide."""
+    (node,) = nodes(settings, "auto#login")
+    warning = doubt_in(next(leaves(node)))
+    assert words in warning
+    assert bool(warning) == bool(words)
+
+
+@pytest.mark.slow
+def test_the_hosts_in_a_list_share_one_warning(enter: Enter) -> None:
+    """Each of them would show the same target."""
+    hosts = ",".join(enter(Server(hang)).address for _ in range(3))
+    done = run("auto#login", "127.0.0.1:1#timeout=2s", env={"DB_HOST": hosts, "PGPASSWORD": "pw"})
+    assert done.stderr.count("ready: 127.0.0.1:") == 3
+    assert done.stderr.count("warning: ") == 1
