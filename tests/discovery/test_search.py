@@ -8,7 +8,7 @@ from service_precheck.discovery.search import MAX_TARGETS
 from service_precheck.targets import auto
 from service_precheck.targets.building.auto_targets import Discovery, discover
 from service_precheck.targets.grammar import parse
-from service_precheck.targets.groups import leaves, may_start_without
+from service_precheck.targets.groups import Group, leaves, may_start_without
 from service_precheck.targets.target import TIMEOUT
 
 POD = ("shop-0", "10.1.0.7")
@@ -22,7 +22,9 @@ def discovered(lines: str, *targets: str, pod: tuple[str, ...] | None = None) ->
 
 
 def names(found: Discovery) -> str:
-    return " ".join(node.name for node in found.targets)
+    return " ".join(
+        node.with_member_names() if isinstance(node, Group) else node.name for node in found.targets
+    )
 
 
 POSTGRESQL, MYSQL, REDIS = "postgresql://db:5432/", "mysql://db:3306/", "redis://kv:6379/"

@@ -66,8 +66,6 @@ def _show(log: Path, environment: Mapping[str, str], signals: Sequence[int]) -> 
     output.write(output.STDOUT, INTRODUCTION.format(url=url))
     variables = {name: environment[name] for name in environment if INHERITED.match(name)}
     variables |= {"DATABASE_URL": url, "PRECHECK_TERMINATION_LOG": str(log)}
-    # If the demo is killed, this timeout ends the gate.
-    variables["PRECHECK_TIMEOUT"] = "2m"
     log.touch()
     command = [sys.executable, "-P", "-m", "service_precheck", "auto#login", "--", *MY_APP]
     gate = subprocess.Popen(command, env=variables)

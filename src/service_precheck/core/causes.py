@@ -51,6 +51,13 @@ class Cause(StrEnum):
 
 # An attempt with one of these causes cost nobody anything. NAME_NOT_FOUND costs a DNS query.
 NOT_REACHED = frozenset((Cause.REFUSED, Cause.MESH, Cause.UNREACHABLE, Cause.CONNECT_TIMEOUT))
+# The host has no usable address.
+LOOKUP_CAUSES = frozenset(
+    (
+        *(Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES, Cause.RESOLVER_FAILURE),
+        *(Cause.RESOLVER_TIMEOUT, Cause.WILDCARD, Cause.AMBIGUOUS_NAME),
+    )
+)
 TLS_CAUSES = frozenset(cause for cause in Cause if cause.name.startswith("TLS_"))
 # The server has refused the credentials, or requires some.
 PASSWORD_CAUSES = frozenset((Cause.AUTH_REFUSED, Cause.AUTH_REQUIRED))

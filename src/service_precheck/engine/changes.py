@@ -10,7 +10,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.system import clock
 
 from .state import State
-from .tree import Leaf, Node, Tree, upwards
+from .tree import Leaf, Node, Tree, reported, upwards
 
 # Two causes may alternate from one attempt to the next. So a cause is not news if the dependency
 # already had it within this many seconds.
@@ -65,9 +65,10 @@ class ChangeFilter:
             node = next(iter(self._lasting_at))
             del self._lasting_at[node]
             lasted = self._histories[node].lasted
-            is_new = node.cause() and node.cause() not in lasted
+            cause, _ = self._reason(node)
+            is_new = cause and cause not in lasted
             if is_new and all(n.blocks and not n.plan.optional for n in upwards(node)):
-                lasted.add(node.cause())
+                lasted.add(cause)
                 yield self._tree.state(node)
 
     def news(self, changed: Node) -> Iterator[State]:
@@ -76,14 +77,14 @@ class ChangeFilter:
         Nodes below `not` have no news of their own.
         """
         now = clock.monotonic()
-        for node in upwards(changed):
+        for node in upwards(reported(changed)):
             if node is self._tree.root or not node.plan.must_be_ready:
                 continue
             history = self._histories[node]
             history.set_status(
                 ready=node.ready, failed=self._tree.has_failed(node), skipped=node.skipped
             )
-            reason = _reason(node)
+            reason = self._reason(node)
             last_time = history.times.get(reason, -math.inf)
             history.times[reason] = now
             if reason == history.reason:
@@ -99,8 +100,10 @@ class ChangeFilter:
             if state.verdict is not None or state.failed or state.skipped:
                 yield state
 
-
-def _reason(node: Node) -> Reason:
-    if isinstance(node, Leaf) and node.verdict is not None:
-        return node.cause(), node.verdict.urgent_hint
-    return node.cause(), ""
+    def _reason(self, node: Node) -> Reason:
+        if isinstance(node, Leaf):
+            return node.cause(), node.verdict.urgent_hint if node.verdict else ""
+        if not node.products:
+            return node.cause(), ""
+        state = self._tree.state(node)
+        return state.cause, state.verdict.urgent_hint if state.verdict else ""

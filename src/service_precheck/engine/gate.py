@@ -27,7 +27,7 @@ from .changes import ChangeFilter
 from .prober import FOREVER, Prober
 from .reports import Report
 from .state import ExitStatus, GateSettings, Outcome, State
-from .tree import Leaf, Node, Tree, can_pass, upwards, walk
+from .tree import Leaf, Node, Tree, can_pass, reported, upwards, walk
 from .workers import Workers
 
 # If the loop wakes up this many seconds late, the process was suspended. Each target then gets one
@@ -131,7 +131,7 @@ class Gate:
             self._report.noted(name, note)
         for leaf in self._tree.leaves:
             for note in leaf.plan.target.notes:
-                self._report.noted(leaf.plan.name, note)
+                self._report.noted(reported(leaf).plan.name, note)
             self._prober.probe_at(leaf, self.begun)
         sleeping_until = FOREVER
         while True:
@@ -228,7 +228,7 @@ class Gate:
             self._rejected_since.pop(leaf, None)
         self._needs_restart |= self._has_outdated_password(leaf)
         if self._report.verbose:
-            self._report.attempted(self._tree.state(leaf))
+            self._report.attempted(self._tree.state(reported(leaf)))
         self._report_changes(leaf)
 
     def _has_outdated_password(self, leaf: Leaf) -> bool:

@@ -59,7 +59,8 @@ class State(Immutable):
     `host` is the target's `HOST[:PORT]`, with commas between several. `ip` is the address to which
     the last attempt has resolved the first host in order to connect. Both may be empty.
     `kind` is the kind of a group, or None for a target. `found_in` names the settings in which
-    `auto` has found a target.
+    `auto` has found a target. `skip_after` is the time from the start of the wait at which the gate
+    skips the dependency, in seconds, or None if it never does.
     """
 
     def __init__(
@@ -80,6 +81,7 @@ class State(Immutable):
         ip: str = "",
         kind: GroupKind | None = None,
         found_in: tuple[str, ...] = (),
+        skip_after: float | None = None,
     ) -> None:
         self.name: Final = name
         self.target: Final = target
@@ -96,6 +98,7 @@ class State(Immutable):
         self.ip: Final = ip
         self.kind: Final = kind
         self.found_in: Final = found_in
+        self.skip_after: Final = skip_after
 
     @property
     def cause(self) -> Cause | None:
@@ -157,6 +160,20 @@ class Outcome(Immutable):
 def blocking(states: tuple[State, ...]) -> list[State]:
     """Return the dependencies that are not ready, except optional and skipped ones."""
     return [state for state in states if not (state.ready or state.optional or state.skipped)]
+
+
+def starts_anyway_in(
+    states: tuple[State, ...], waited: float, timeout: float | None
+) -> float | None:
+    """Return the seconds until the gate opens without the blocking dependencies.
+
+    Return None if it never does, or if its `timeout` comes first.
+    """
+    blocked = blocking(states)
+    limits = [state.skip_after for state in blocked if state.skip_after is not None]
+    if not blocked or len(limits) < len(blocked) or (timeout and timeout < max(limits)):
+        return None
+    return max(0.0, max(limits) - waited)
 
 
 def unready_optional(states: tuple[State, ...]) -> list[State]:

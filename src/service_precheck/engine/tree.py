@@ -18,6 +18,7 @@ from service_precheck.system import clock
 from service_precheck.targets.groups import Group, GroupKind, may_start_without
 from service_precheck.targets.target import OPTIONAL, Target
 
+from . import products
 from .plan import LeafPlan, NodePlan, Value
 from .session import AttemptSummary
 from .state import State, group_verdict
@@ -187,6 +188,8 @@ class Branch(_BaseNode):
         super().__init__(plan, begun)
         self.group: Final = group
         self.members: Final = members
+        # If there are any, the reports show the group as one server, without its members.
+        self.products: Final = group.products
         # The number of members with each value. Counting a thousand members for each verdict would
         # cost more than the probes.
         self.counts = {Value.READY: 0, Value.GONE: 0, Value.UNPROVEN: len(members)}
@@ -254,6 +257,11 @@ def upwards(node: Node) -> list[Node]:
         node = node.parent
         nodes.append(node)
     return nodes
+
+
+def reported(node: Node) -> Node:
+    """Return the node under whose name the reports show a node."""
+    return node.parent if node.parent is not None and node.parent.products else node
 
 
 def can_pass(node: Node, *, ignore_deadline: bool = False) -> bool:
@@ -396,12 +404,13 @@ class Tree:
             host=node.plan.host,
             ip=node.pacing.last_attempt.ip,
             found_in=node.plan.target.found_in,
+            skip_after=self._skip_after(node),
         )
 
     def _group_state(self, branch: Branch) -> State:
         members = tuple(self.state(member) for member in branch.members)
         retries = [member.retry_in for member in members if member.retry_in is not None]
-        return State(
+        state = State(
             branch.plan.name,
             branch.plan.text,
             ready=branch.ready,
@@ -414,7 +423,30 @@ class Tree:
             retry_in=min(retries, default=None),
             members=members,
             kind=branch.group.kind,
+            skip_after=self._skip_after(branch),
         )
+        if not branch.products:
+            return state
+        server = products.combined(branch.products, members)
+        return state.replace(
+            verdict=server.verdict,
+            waited=server.waited,
+            attempts=server.attempts,
+            retry_in=server.retry_in,
+            members=(),
+            host=server.host,
+            ip=server.ip,
+            kind=None,
+            found_in=server.found_in,
+        )
+
+    def _skip_after(self, node: Node) -> float | None:
+        """Return when a deadline skips a node, or the last of its blocking members."""
+        if node.deadline is not None:
+            return node.deadline - self._begun if node.plan.skippable else None
+        members = node.members if isinstance(node, Branch) else ()
+        limits = [self._skip_after(member) for member in members if member.blocks]
+        return None if None in limits else max(filter(None, limits), default=None)
 
     def _retry_in(self, leaf: Leaf) -> float | None:
         """Return the seconds until the next attempt, or None if the leaf does not wait for one."""

@@ -62,12 +62,6 @@ Probe = Callable[[Target, Attempt], Verdict]
 _FOREIGN = (Cause.PROTOCOL, Cause.CLOSED_EARLY, Cause.MISSING_OBJECT, Cause.REDIRECT)
 # The application may have a file that the gate lacks, or may not check the certificate.
 _CANNOT_VERIFY = {*TLS_CAUSES, Cause.LOCAL} - {Cause.TLS_PLAINTEXT}
-# The member of `any(postgresql://..., mysql://...)` that has the wrong protocol reports these.
-_OTHER_DATABASE = (Cause.REFUSED, Cause.NO_REPLY, Cause.PROTOCOL)
-_ONE_IS_ENOUGH = (
-    "the gate tries both PostgreSQL and MySQL, because no setting shows which it is; "
-    "if neither answers, check that the server is running"
-)
 # A probe without credentials needs these options, too.
 _WAY_TO_SERVER = ("attempt-timeout", "cert", "prefix", "proxy", "server-name", "srv", "unix-socket")
 
@@ -106,7 +100,12 @@ def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> V
     reply = _ask(anonymous, attempt)
     accepts_other_protocol = not (inference.is_demanding or wants_tls(target) or _is_mysql(attempt))
     is_silent = reply.cause is Cause.NO_REPLY and not any(attempt.greetings)
-    if accepts_other_protocol and inference.is_assumed and is_silent and _reacts(target, attempt):
+    if (
+        accepts_other_protocol
+        and is_silent
+        and inference.assumed_product
+        and _reacts(target, attempt)
+    ):
         return _of_other_protocol(target, ready(reply.seen))
     if accepts_other_protocol and reply.cause in _FOREIGN:
         answer = lenient.probe(anonymous, attempt)
@@ -210,8 +209,6 @@ def _with_hint(target: Target, inference: Inference, attempt: Attempt, failure: 
         names = ", ".join(inference.settings)
         hint = f"check the credentials in {names}, and that the account exists"
         return failure.replace(hint=hint)
-    if inference.is_assumed and failure.cause in _OTHER_DATABASE:
-        return failure.replace(hint=_ONE_IS_ENOUGH)
     if not attempt.accepted:
         return lenient.with_way_out(target, failure)
     return _with_place_for_options(target, attempt, failure)

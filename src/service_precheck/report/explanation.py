@@ -64,7 +64,7 @@ def explained_auto(auto: Target, found: Discovery) -> Iterator[str]:
     """Yield the lines about the servers that `auto` has found, and the settings that it skips."""
     yield str(auto)
     for node in found.targets:
-        yield _line("found", node.name)
+        yield _line("found", node.name if isinstance(node, Target) else node.with_member_names())
         yield _line("", f"in {', '.join(settings_behind(node))}")
         yield from _lines("note", (note for target in leaves(node) for note in target.notes))
         yield from _withheld(next(leaves(node)))

@@ -19,6 +19,7 @@ from service_precheck.engine.state import (
     Outcome,
     State,
     blocking,
+    starts_anyway_in,
     unchecked_logins,
     unready_optional,
 )
@@ -91,7 +92,11 @@ class JsonLines:
 
     def tick(self, now: float) -> None:
         self.wake = now + REMINDER_SECONDS
-        self._event("waiting", **_blocking(self._gate.states(), self._gate.waited()))
+        states, waited = self._gate.states(), self._gate.waited()
+        left = starts_anyway_in(states, waited, self._gate.settings.timeout)
+        self._event(
+            "waiting", **_blocking(states, waited), starts_anyway_in=left and round(left, 3)
+        )
 
     def end(self, outcome: Outcome) -> None:
         signals.before_exit.remove(self._ended_by)

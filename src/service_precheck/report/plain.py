@@ -11,7 +11,7 @@ import math
 from service_precheck.core.causes import Cause
 from service_precheck.core.text import seconds
 from service_precheck.engine.reports import Progress
-from service_precheck.engine.state import Outcome, State, blocking
+from service_precheck.engine.state import Outcome, State, blocking, starts_anyway_in
 from service_precheck.system import clock, signals
 
 from . import suffix
@@ -61,6 +61,7 @@ class Plain:
         self._warnings: set[str] = set()
         # The last reason in the log for each target, and when it was written.
         self._explained: dict[str, tuple[str, float]] = {}
+        self._has_announced_limit = False
         self.verbose = verbose and not quiet
         self.wake = math.inf
 
@@ -85,6 +86,7 @@ class Plain:
             self._lines(*self._hints([state]))
 
     def lasted(self, state: State) -> None:
+        self._announce_limit()
         text = remedy(state)
         if self._quiet or not text or _hint_key(state) in self._hinted:
             return
@@ -113,7 +115,9 @@ class Plain:
         named = blocked[:MAX_NAMED]
         required = sum(1 for state in states if not (state.optional or state.skipped))
         count = f", {len(blocked)} of {required} not ready" if required > 1 else ""
-        lines = [f"still waiting {after}{count}:"]
+        left = self._starts_anyway_in()
+        limit = f"; the application starts anyway in {left}" if left else ""
+        lines = [f"still waiting {after}{count}{limit}:"]
         lines += [f"  {log_line(state)}" for state in named]
         if len(blocked) > MAX_NAMED:
             lines.append(f"  and {len(blocked) - MAX_NAMED} more")
@@ -140,6 +144,20 @@ class Plain:
         if needs_advice(outcome):
             lines.append(f"  {advice(outcome)}")
         write_log(self._descriptor, lines)
+
+    def _announce_limit(self) -> None:
+        """Say once that the gate will not wait for ever."""
+        if self._has_announced_limit or not (left := self._starts_anyway_in()):
+            return
+        self._has_announced_limit = True
+        is_guessed = any(state.found_in for state in leaves(blocking(self._gate.states())))
+        advice = "; to prevent that, add #required to auto" if is_guessed else ""
+        self._lines(f"note: the application starts anyway in {left}{advice}")
+
+    def _starts_anyway_in(self) -> str:
+        gate = self._gate
+        left = starts_anyway_in(gate.states(), gate.waited(), gate.settings.timeout)
+        return "" if left is None else seconds(round(left))
 
     def _is_single(self, state: State) -> bool:
         states = self._gate.states()

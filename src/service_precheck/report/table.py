@@ -20,7 +20,7 @@ from rich.table import Column
 from rich.text import Text
 
 from service_precheck.core.text import seconds
-from service_precheck.engine.state import State
+from service_precheck.engine.state import State, starts_anyway_in
 from service_precheck.system.environment import command_name
 
 from .words import MAX_EXPLAINED, brief_reason, name, shown_members, word
@@ -183,6 +183,8 @@ class Table:
         if self._columns < MIN_HEADING_COLUMNS:
             return f"{count}, {waited}"
         heading = f"{command_name()}: {count} after {waited}"
+        if (left := starts_anyway_in(self._states, int(self._waited), timeout)) is not None:
+            return f"{heading}, starts anyway in {seconds(round(left))}"
         if timeout is None:
             return heading
         return f"{heading}, gives up in {seconds(max(0, round(timeout - self._waited)))}"

@@ -64,10 +64,38 @@ class Group(Immutable):
         return cast("T", dict(self.given).get(option.name, _OPTIONS[option.name].default))
 
     @property
+    def products(self) -> tuple[str, ...]:
+        """The product of each member, if the group only tries several at one host; or else none.
+
+        Such a group is one server, and the output shows it as one dependency.
+        """
+        hosts, products = set(), []
+        for member in self.members:
+            if not (isinstance(member, Target) and member.inference):
+                return ()
+            hosts.add(member.host)
+            products.append(member.inference.assumed_product)
+        are_alternatives = all(products) and len(set(products)) == len(products) > 1
+        is_one_server = self.kind is GroupKind.ANY and len(hosts) == 1 and are_alternatives
+        return tuple(products) if is_one_server else ()
+
+    @property
     def name(self) -> str:
-        """The display name: the `name` option, or else the names of the members."""
-        label = self[NAME]
-        return escaped(label) if label else self._spell([node.name for node in self.members])
+        """The display name: the `name` option, or else the names of the members.
+
+        One server with several `products` has the name `HOST[:PORT][/DATABASE]`.
+        """
+        if label := self[NAME]:
+            return escaped(label)
+        if not self.products:
+            return self.with_member_names()
+        first, *others = leaves(self)
+        has_one_port = all(other.port == first.port for other in others)
+        return first.short_name(with_port=has_one_port)
+
+    def with_member_names(self) -> str:
+        """Return the group with the display names of its members, and without options."""
+        return self._spell([node.name for node in self.members])
 
     def __str__(self) -> str:
         """Return the group with its options, with its secrets masked."""
@@ -134,9 +162,11 @@ def leaves(node: Node) -> Iterator[Target]:
 def settings_used(root: Group) -> Iterator[tuple[str, str]]:
     """Yield a name and a note for each `env(NAME)` that uses other variables, too."""
     names: dict[str, str] = {}
-    for target in leaves(root):
-        if target.inference and target.inference.settings[1:] and not target.found_in:
-            names.setdefault(f"uses {', '.join(target.inference.settings)}", target.name)
+    for node in root.members:
+        for target in leaves(node):
+            if target.inference and target.inference.settings[1:] and not target.found_in:
+                name = node.name if isinstance(node, Group) and node.products else target.name
+                names.setdefault(f"uses {', '.join(target.inference.settings)}", name)
     return ((name, note) for note, name in names.items())
 
 

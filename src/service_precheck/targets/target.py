@@ -409,7 +409,8 @@ class Inference(NamedTuple):
     """How to probe a target that discovery has put together from the application's settings.
 
     settings: the names of the settings that it has used. The first one has the address.
-    is_assumed: True if the server may be PostgreSQL or MySQL, and this target is one of the two.
+    assumed_product: such as "MySQL", if no setting shows the kind of the database. The server then
+        has one target for each product.
     is_demanding: True if the user's options ask for more than an answer.
     no_login: set if the target has no credentials.
     tls_settings: the names of the separate settings for TLS.
@@ -418,7 +419,7 @@ class Inference(NamedTuple):
 
     settings: tuple[str, ...] = ()
     check: Check = Check.LOGIN
-    is_assumed: bool = False
+    assumed_product: str = ""
     is_demanding: bool = False
     no_login: NoLogin | None = None
     tls_settings: tuple[str, ...] = ()
@@ -519,7 +520,7 @@ class Target(Immutable):
     def attempt_seconds(self) -> float:
         """The timeout of one attempt."""
         inference = self.inference or Inference()
-        may_be_other_protocol = inference.check is Check.ANSWER or inference.is_assumed
+        may_be_other_protocol = inference.check is Check.ANSWER or inference.assumed_product
         second_try = SECOND_TRY_SECONDS if may_be_other_protocol else 0.0
         return self[ATTEMPT_TIMEOUT] or self.scheme.attempt_timeout + second_try
 
@@ -632,6 +633,11 @@ class Target(Immutable):
         if self[NAME]:
             return escaped(self[NAME])
         return self.address() + self._spell_options(self.apart, masked=True)
+
+    def short_name(self, *, with_port: bool) -> str:
+        """Return the display name without the scheme and the credentials."""
+        where = self.where() if with_port else self.replace(port=None).where()
+        return where + self.path.rstrip("/") + self._spell_options(self.apart, masked=True)
 
     def __str__(self) -> str:
         """Return the target with its options, with its secrets masked."""

@@ -183,6 +183,8 @@ def test_mysql_at_an_unknown_port() -> None:
             server.sql("CREATE DATABASE shop")
             done = gate.wait()
         assert done.status == 0
+        assert f"ready: {server.place}/shop: MySQL at {server.place}" in done.stderr
+        assert "postgres" not in done.stderr.lower()
         assert "uses DB_HOST, DB_PORT, DB_USER, DB_PASSWORD, DB_NAME\n" in done.stderr
         assert int(server.status("Aborted_connects")["Aborted_connects"]) == before + 1
 

@@ -67,6 +67,8 @@ _PASSWORD_OPTIONS = (
     *("sentinel-password", "sentinel-password-env", "sentinel-password-file"),
 )
 _TOKEN_OPTIONS = (TOKEN_FILE.name, "api-key-file")
+# The products that the gate tries if no setting shows the kind of a database.
+_PRODUCTS = {"postgresql": "PostgreSQL", "mysql": "MySQL", "mssql": "SQL Server"}
 
 
 class Request(Enum):
@@ -263,7 +265,7 @@ def _logging_in(
         inference = Inference(
             tuple(map(shown, connection.sources.names)),
             _check_for(found, server),
-            is_assumed=is_assumed,
+            assumed_product=_PRODUCTS.get(found.scheme, "") if is_assumed else "",
             is_demanding=request is Request.MORE,
             no_login=None if names_password(written) else no_login,
             tls_settings=tuple(map(shown, found.sources.tls)),
@@ -335,12 +337,12 @@ def without_login(
     addresses: list[Address], no_login: NoLogin, given: Given = (), names: tuple[str, ...] = ()
 ) -> Node:
     """Return the targets of plain `auto` for some alternatives, which the settings `names` have."""
-    inference = Inference(tuple(map(shown, names)), Check.ANSWER, no_login=no_login)
-    targets = [
-        target.replace(given=target.given + given, inference=inference)
-        for address in addresses
-        for target in leaves(for_connection(connection_to(address), (), Variables({})))
-    ]
+    targets = []
+    for address in addresses:
+        product = _PRODUCTS[address.service.name] if address.service and address.is_assumed else ""
+        inference = Inference(tuple(map(shown, names)), Check.ANSWER, product, no_login=no_login)
+        for target in leaves(for_connection(connection_to(address), (), Variables({}))):
+            targets.append(target.replace(given=target.given + given, inference=inference))
     return _any_of(targets)
 
 

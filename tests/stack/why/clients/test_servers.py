@@ -103,6 +103,30 @@ def test_the_secret_of_a_discovered_login(target: str, host: str) -> None:
     assert objects_in(ask(snapshot, "web").advice) == ["deployment/web"]
 
 
+@pytest.mark.parametrize("target", ["auto#login", "env(DB_HOST)"])
+@pytest.mark.parametrize(
+    ("ending", "words"),
+    [
+        ("[auth-refused] {host=api:3306}", "the password in DB_PASSWORD comes from secret/login"),
+        ("[refused] {host=api:5432,api:3306}", "api runs, but refuses connections"),
+    ],
+)
+def test_one_line_for_several_products(target: str, ending: str, words: str) -> None:
+    """`why` follows the product that has answered, or else the port that the Service has."""
+    snapshot = waiting_for_api(f"api/shop: no {ending}")
+    snapshot.manifest("Service", "api")["spec"]["ports"][0]["port"] = 3306
+    gate = snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]
+    gate["args"] = [target]
+    gate["env"] = [
+        {"name": "DB_HOST", "value": "api"},
+        {"name": "DB_USER", "value": "app"},
+        {"name": "DB_PASSWORD", "valueFrom": {"secretKeyRef": {"name": "login", "key": "value"}}},
+    ]
+    found = ask(snapshot, "web")
+    assert words in found.cause.sentence
+    assert "for api:3306" in found.text
+
+
 def test_the_secrets_of_a_refused_login() -> None:
     """The advice names the Secrets of both sides.
 

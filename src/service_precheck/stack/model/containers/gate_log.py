@@ -70,9 +70,12 @@ class GateLine:
     @property
     def target(self) -> str:
         """The text of the target or group, or only of its first host, or "" if it is unknown."""
-        if self.host is not None:
-            return self.host.partition(",")[0]
-        return self.name if suffix.looks_like_target(self.name) else ""
+        if self.host is None:
+            return self.name if suffix.looks_like_target(self.name) else ""
+        places = self.host.split(",")
+        # For one server, the gate may try the ports of several products.
+        is_one_host = len({place.rpartition(":")[0] for place in places}) == 1
+        return f"any({', '.join(places)})" if places[1:] and is_one_host else places[0]
 
     def is_about(self, name: str) -> bool:
         """Return True if the line is about the dependency with this display name."""

@@ -23,7 +23,7 @@ from service_precheck.stack.why.clients.waiter import FailedAttempt, LiveWaiter
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.stack.why.reading.destinations import service_in
-from service_precheck.targets.groups import Group, GroupKind, Node, may_start_without
+from service_precheck.targets.groups import Group, GroupKind, Node, leaves, may_start_without
 from service_precheck.targets.target import OPTIONAL, Target
 
 from .host_targets import host_blockers, unready_but_published
@@ -132,6 +132,10 @@ class Dependencies:
     def _group(self, group: Group, line: GateLine | None) -> list[Step]:
         if group.kind is GroupKind.NOT:
             return self.reported(line, group)
+        if line and line.host:
+            # The gate tries several products at one server, and has no lines about the members.
+            answered = [member for member in leaves(group) if member.where() == line.host]
+            return self._host_target(next(chain(answered, leaves(group))), line)
         # A skipped member neither blocks the group, nor counts as ready.
         awaited = [member for member in group.members if not self._is_skipped(member)]
         steps_by_member = [self.follow(member) for member in awaited]

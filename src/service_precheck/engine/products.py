@@ -1,0 +1,57 @@
+"""The state of a server at which the gate tries several products, such as PostgreSQL and MySQL.
+
+The user has one server, and the other product does not exist. So once a product has answered, only
+its verdict counts. Until then, one sentence names them all.
+"""
+
+from collections.abc import Sequence
+
+from service_precheck.core.causes import LOOKUP_CAUSES, NOT_REACHED, Cause
+from service_precheck.core.verdict import Verdict
+
+from .state import State
+
+# Something has accepted the connection, but it may be another product.
+_UNRECOGNISED = (Cause.CLOSED_EARLY, Cause.NO_REPLY, Cause.PROTOCOL)
+_NOT_ANSWERED = {*LOOKUP_CAUSES, *NOT_REACHED, *_UNRECOGNISED, Cause.LOCAL}
+
+
+def combined(products: Sequence[str], members: Sequence[State]) -> State:
+    """Return the state of the member that shows the most, with a verdict on the whole server."""
+    product, member = min(zip(products, members, strict=True), key=lambda pair: _rank(pair[1]))
+    verdict = member.verdict
+    if verdict and verdict.cause not in _NOT_ANSWERED:
+        return member.replace(verdict=verdict.replace(seen=_with_product(product, member, verdict)))
+    hosts = ",".join(dict.fromkeys(other.host for other in members))
+    verdicts = [other.verdict for other in members if other.verdict]
+    if verdict is None or len(verdicts) < len(members):
+        # A closed port replies sooner than the login at the right one.
+        return member.replace(verdict=None, host=hosts)
+    reasons = dict.fromkeys(other.seen for other in verdicts)
+    if len(reasons) > 1:
+        seen = f"neither {' nor '.join(products)} answers: {'; '.join(reasons)}"
+        verdict = verdict.replace(seen=seen)
+    return member.replace(verdict=verdict, host=hosts)
+
+
+def _rank(member: State) -> int:
+    """Return a lower number for a member that shows more about the server."""
+    if member.ready:
+        return 0
+    if member.verdict is None:
+        return 5
+    cause = member.verdict.cause
+    if cause not in _NOT_ANSWERED:
+        return 1
+    if cause in _UNRECOGNISED:
+        return 2
+    # A Service refuses the connections to its own port, and drops those to other ports.
+    return 3 if cause is Cause.REFUSED else 4
+
+
+def _with_product(product: str, member: State, verdict: Verdict) -> str:
+    if verdict.login_unchecked and not verdict.login_required:
+        # The server has replied in another protocol.
+        return verdict.seen
+    is_about_peer = verdict.seen.lstrip("[").startswith(member.ip or member.host)
+    return f"{product} at {verdict.seen}" if is_about_peer else f"{product}: {verdict.seen}"
