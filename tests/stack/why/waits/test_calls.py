@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from harness.builders import service
@@ -120,6 +122,62 @@ def test_an_old_refusal() -> None:
     assert causes(snapshot) == ["port deployment/orders"]
     snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
     assert causes(snapshot) == []
+
+
+REFUSAL = 'FATAL:  password authentication failed for user "app"'
+
+
+@pytest.mark.parametrize(
+    "after", ["", "\nretrying in 3 s", "\n    at parse (parser.js:306:11) {\n  code: '28P01'\n}"]
+)
+@pytest.mark.parametrize(
+    "line",
+    [
+        f'psql: error: connection to server at "10.0.0.7", port 5432 failed: {REFUSAL}',
+        "ERROR 1045 (28000): Access denied for user 'app'@'10.0.0.1' (using password: YES)",
+        "AUTH failed: WRONGPASS invalid username-password pair or user is disabled.",
+        "redis.exceptions.AuthenticationError: invalid username-password pair or user is disabled.",
+        "NOAUTH Authentication required.",
+    ],
+)
+def test_a_refused_login(line: str, after: str) -> None:
+    """The pod is ready, so the answer quotes the line in a note."""
+    found = ask(logging(line + after))
+    assert found.answer.causes == []
+    assert line in found.notes
+
+
+def test_a_refused_login_shows_no_secret() -> None:
+    """The line may contain the client's URL, and its record may have further fields."""
+    record = {"msg": f"postgres://app:hunter2@db/shop: {REFUSAL}", "dsn": "tulip7"}
+    text = ask(logging(json.dumps(record))).text
+    assert "authentication failed" in text
+    assert "hunter2" not in text
+    assert "tulip7" not in text
+
+
+@pytest.mark.parametrize(("after", "is_quoted"), [("", True), ("\nlistening on :80", False)])
+def test_an_old_refused_login(after: str, is_quoted: bool) -> None:
+    """It counts only if the application has logged nothing since."""
+    snapshot = logging(REFUSAL + after)
+    snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
+    assert (REFUSAL in ask(snapshot).notes) == is_quoted
+
+
+@pytest.mark.parametrize(
+    ("log", "container"),
+    [
+        (f"{REFUSAL}\nconnected to the database", {}),
+        ("POST /login: authentication failed for alice, access denied", {}),
+        (REFUSAL, {"image": "postgres:17"}),
+        (REFUSAL, {"ports": [{"containerPort": 5432}]}),
+    ],
+)
+def test_harmless_failed_logins(log: str, container: Json) -> None:
+    """The client has connected since, or a server reports the login of one of its own clients."""
+    snapshot = logging(log)
+    snapshot.manifest("Pod", "shop")["spec"]["containers"][0].update(container)
+    assert "authentication failed" not in ask(snapshot).text
 
 
 def test_telemetry() -> None:

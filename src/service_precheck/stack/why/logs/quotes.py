@@ -61,13 +61,21 @@ _FAILURES = {
 _NO_WAY = re.compile(
     rf"{_FAILURES[Cause.NAME_NOT_FOUND].pattern}|no route to host|is unreachable", re.IGNORECASE
 )
+# PostgreSQL, PgBouncer, MySQL or Redis has refused a login. redis-py drops the error's code. Wider
+# words would also match the failed logins of an application's own users.
+_REFUSED_LOGIN = re.compile(
+    r"(?:password|SASL) authentication failed|Access denied for user \\?'"
+    r"|\b(?:WRONGPASS|NOAUTH|ERR invalid password)\b|invalid username-password pair"
+    r"|redis\.exceptions\.AuthenticationError"
+)
+_CONNECTED = re.compile(r"(?<!not )\bconnected to|connection established", re.IGNORECASE)
 # After one of these, an earlier failure to connect is not the program's problem.
 _UNRELATED = re.compile(
     r"syntax ?error|no such file|(?:file|module|class) ?not ?found|ENOENT|cannot find module"
     r"|out ?of ?memory|\b(?:import|key|memory|name|value)error|already in use|does not exist"
     r"|(?:invalid|unknown|missing) (?:config|field|option|setting|argument)"
     r"|(?:permission|access) denied|authentication failed|unauthorized"
-    r"|(?<!not )\bconnected to|connection established",
+    rf"|{_REFUSED_LOGIN.pattern}|{_CONNECTED.pattern}",
     re.IGNORECASE,
 )
 _GOES_ON = re.compile(r"continuing|ignor(?:ing|ed)|falling back|skipping|optional", re.IGNORECASE)
@@ -223,6 +231,16 @@ def fails_to_connect(log: str) -> bool:
         if failure(line, log) and not _MILD.search(line[:MAX_LINE_LENGTH]):
             return True
     return False
+
+
+def refused_login(log: str) -> str:
+    """Return the last line about a refused login, or "" if the program has connected since."""
+    for line in reversed(list(_without_hidden_secrets(_lines(_readable_log(log))))):
+        if _REFUSED_LOGIN.search(line[:MAX_LINE_LENGTH]):
+            return line.strip()
+        if _CONNECTED.search(line[:MAX_LINE_LENGTH]):
+            break
+    return ""
 
 
 def _lines(log: str) -> list[str]:

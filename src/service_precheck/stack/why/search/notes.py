@@ -4,6 +4,8 @@ from collections import Counter
 from collections.abc import Iterator
 
 from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
+from service_precheck.catalogue.lookup import BACKING_SERVICES
+from service_precheck.discovery.words import backing_service_in
 from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.inputs.schema_errors import wrong_fields
 from service_precheck.stack.model.api.injection import (
@@ -23,7 +25,7 @@ from service_precheck.stack.model.objects.routers import GatewayRoute, Ingress, 
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH, times
-from service_precheck.stack.why.logs.quotes import fails_to_connect, last_message
+from service_precheck.stack.why.logs.quotes import fails_to_connect, last_message, refused_login
 from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import (
@@ -34,6 +36,7 @@ from service_precheck.stack.why.reading.containers import (
 from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.traffic import routers, services
 from service_precheck.stack.why.waits import calls
+from service_precheck.stack.why.waits.programs import RECENT_SECONDS
 
 from .walk import Walk, find_causes, is_symptom, only_broken
 
@@ -73,6 +76,7 @@ def doubts(cluster: Cluster, examined: list[Object]) -> list[str]:
     return [
         *_recent_restarts(cluster, workloads),
         *_note("These logs end with a failed connection", list(_complaints(cluster, workloads))),
+        *_note("These logs show a refused login", list(_refusals(cluster, workloads))),
         *services.notes(cluster, only(Service, examined)),
         *routers.notes(cluster, only(Router, examined)),
         *_suspended(cluster, only(Release, examined)),
@@ -85,7 +89,30 @@ def _complaints(cluster: Cluster, workloads: list[Workload]) -> Iterator[str]:
     for workload in workloads:
         for container, log in calls.ready_logs(cluster, workload):
             if fails_to_connect(line := last_message(log)):
-                yield f"{container.pod.name} ({container.quoted([line])[0][:MAX_QUOTE_LENGTH]})"
+                yield _quote(container, line)
+
+
+def _refusals(cluster: Cluster, workloads: list[Workload]) -> Iterator[str]:
+    """Yield the refused logins of ready clients that are recent, or that end their logs."""
+    for workload in workloads:
+        for container, log in calls.ready_logs(cluster, workload):
+            line = "" if _is_backing_service(container) else refused_login(log)
+            if line and line != last_message(log):
+                recent = cluster.requests.log(container, since=cluster.now - RECENT_SECONDS)
+                line = refused_login(recent)
+            if line:
+                yield _quote(container, line)
+
+
+def _is_backing_service(container: LiveContainer) -> bool:
+    """Return True for a server such as PostgreSQL, which logs the failed logins of any client."""
+    ports = {port.container_port for port in container.spec.ports}
+    has_its_port = any(ports.intersection(known.ports) for known in BACKING_SERVICES)
+    return has_its_port or backing_service_in(container.spec.image_name) is not None
+
+
+def _quote(container: LiveContainer, line: str) -> str:
+    return f"{container.pod.name} ({container.quoted([line])[0][:MAX_QUOTE_LENGTH]})"
 
 
 def _recent_restarts(cluster: Cluster, workloads: list[Workload]) -> list[str]:

@@ -152,7 +152,7 @@ def _answer(cluster: Cluster, findings: _Findings) -> Answer:
     doubts = []
     unread = []
     if not explanations:
-        doubts = notes.doubts(cluster, examined)
+        doubts = cluster.settled(lambda: notes.doubts(cluster, examined))
         unread = cluster.settled(lambda: blind_spots(cluster, topic, examined))
     return Answer(
         namespace=cluster.home,

@@ -31,7 +31,7 @@ from .logged_hosts import LoggedFailure, failures_in
 from .loops import command_targets, command_waits, stuck_loop
 
 # A ready client may have connected since an older failure, without a line in its log.
-_RECENT_SECONDS = 60
+RECENT_SECONDS = 60
 
 
 def waiting(cluster: Cluster, container: LiveContainer) -> list[Step]:
@@ -194,7 +194,7 @@ def _is_history(
     # Except for a refusal, the cluster shows whether the cause of a last line is still there.
     if readable(failure.line) == last_message(log) and failure.cause is not Cause.REFUSED:
         return False
-    recent = cluster.requests.log(container, since=cluster.now - _RECENT_SECONDS)
+    recent = cluster.requests.log(container, since=cluster.now - RECENT_SECONDS)
     return not _repeats(cluster, container, failure, recent)
 
 
