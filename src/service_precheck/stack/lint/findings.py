@@ -35,6 +35,7 @@ class Rule(StrEnum):
     ANNOTATION = "annotation"
     COMMAND_LINE = "command-line"
     CYCLE = "cycle"
+    EMPTY = "empty"
     JOB = "job"
     MANIFEST = "manifest"
     MISSING = "missing"
@@ -58,6 +59,7 @@ DESCRIPTIONS = {
     Rule.ANNOTATION: "An annotation for the gate is invalid, or does not have its effect.",
     Rule.COMMAND_LINE: "Kubernetes or Flux puts a password into a gate's command line.",
     Rule.CYCLE: "Workloads or releases wait for each other.",
+    Rule.EMPTY: "A gate waits for nothing, although its pod uses a backing service.",
     Rule.JOB: "A long-running workload waits for a Job, which may be deleted or outdated.",
     Rule.MANIFEST: "A manifest is unreadable or invalid.",
     Rule.MISSING: "A dependency is not in the manifests.",

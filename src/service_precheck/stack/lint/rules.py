@@ -10,6 +10,7 @@ from service_precheck.stack.lint.connections.check import check_connection
 from service_precheck.stack.lint.connections.ports import check_service
 from service_precheck.stack.lint.gates.annotations import check_annotations
 from service_precheck.stack.lint.gates.arguments import check_arguments
+from service_precheck.stack.lint.gates.empty import check_empty_gate
 from service_precheck.stack.lint.gates.passwords import check_passwords
 from service_precheck.stack.lint.gates.programs import check_programs
 from service_precheck.stack.lint.gates.renamed import renamed_service
@@ -52,6 +53,8 @@ def _all(startup: Startup) -> Iterator[Finding]:
     stack = startup.stack
     for workload in stack.written_workloads:
         yield from _of_workload(workload, stack)
+        for container in resolved_containers(workload, stack):
+            yield from check_empty_gate(container, startup)
     for service in stack.services.values():
         yield from check_service(service, stack)
     for release in stack.releases:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -16,10 +17,12 @@ from service_precheck.targets.building.auto_targets import discover
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Target
 
-from .resolved import ResolvedContainer
+from .resolved import ResolvedContainer, as_started
 
 # Discovery cannot read this value, so it does not assume a default port in its place.
 _UNKNOWN = "$(UNKNOWN)"
+# Kubernetes or Flux may replace these with values that the manifests lack.
+_PLACEHOLDER = re.compile(r"\$[({][A-Z_]")
 
 
 def guessed_targets(
@@ -36,6 +39,24 @@ def guessed_targets(
     auto = auto.without(LOGIN)
     found = discover(settings, auto, written, gate.workload.pod_names, has_timeout=has_timeout)
     return [at_offered_port(node, gate.workload.namespace, gate.stack) for node in found.targets]
+
+
+def may_find_server(auto: Target, gate: ResolvedContainer) -> bool:
+    """Return False if the manifests show all that `auto` reads, and it finds no server in it."""
+    sources = (entry.source for entry in gate.spec.env_from)
+    if auto[FILE] or not all(source and gate.config(source) for source in sources):
+        return True
+    settings: dict[str, str] = {}
+    for name, variable in gate.declarations.items():
+        # A field of the pod is a server only under a name such as `REDIS_HOST`.
+        is_field = variable.value_from and not variable.source
+        value = "field" if is_field else gate.reveal(name)
+        if value is None:
+            return True
+        settings[name] = as_started(value, gate.links | settings)
+    if any(_PLACEHOLDER.search(value) for value in settings.values()):
+        return True
+    return bool(discover(settings, auto.without(LOGIN), (), gate.workload.pod_names).targets)
 
 
 def _variables(gate: ResolvedContainer) -> dict[str, str]:

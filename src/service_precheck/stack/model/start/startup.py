@@ -17,6 +17,7 @@ from itertools import pairwise
 from typing import NamedTuple, cast
 
 from service_precheck.protocols.kube.options import Spec, names_cluster
+from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.names.targets import object_of
 from service_precheck.stack.model.needs.migrations import awaited_migrations
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
@@ -127,6 +128,12 @@ class Startup:
                 node = self._unmet_parts(node)[0]
             if node in path:
                 yield list(_links(path[path.index(node) :]))
+
+    def comes_after(self, later: Workload, earlier: Workload) -> bool:
+        """Return True if a wait or the order of a deployment makes one workload need another."""
+        ready: Need | Stage = Need(_ready(later))
+        needed: set[Need | Stage] = reachable(ready, self._parts)
+        return any(isinstance(part, Stage) and part.subject == earlier for part in needed)
 
     def _unmet_parts(self, node: Need | Stage) -> list[Need | Stage]:
         return [part for part in self._parts(node) if part not in self.reached]

@@ -1,0 +1,149 @@
+"""Find the gates that wait for nothing, although their pods use a backing service."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
+from service_precheck.catalogue.lookup import default_port, service_named
+from service_precheck.stack.lint.connections.check import check_connection
+from service_precheck.stack.lint.findings import Finding, Level, Rule
+from service_precheck.stack.model.api.injection import is_injected
+from service_precheck.stack.model.containers.discovered import guessed_targets, may_find_server
+from service_precheck.stack.model.containers.gates import gate, has_gate_image, is_gate
+from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
+from service_precheck.stack.model.graphs import reachable
+from service_precheck.stack.model.names.hosts import place_of
+from service_precheck.stack.model.needs.edges import Edge, address_edges, needs, wait_edges
+from service_precheck.stack.model.needs.evidence import Origin
+from service_precheck.stack.model.needs.servers import server_of
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Where, Workload
+from service_precheck.stack.model.routing.selectors import servers, services_of
+from service_precheck.stack.model.start.startup import Startup
+from service_precheck.targets.auto import IGNORE
+from service_precheck.targets.grammar import TARGETS_VARIABLE
+from service_precheck.targets.target import OPTIONAL
+
+
+def finds_nothing(container: ResolvedContainer) -> bool:
+    """Return True if the manifests prove that a gate has only `auto`, which finds no server."""
+    call = gate(container)
+    has_other_targets = call.targets or call.partial or call.unknown or call.paths
+    if call.auto is None or call.errors or has_other_targets:
+        return False
+    # Another image may set any variable, and a Secret may contain further targets.
+    has_hidden_targets = TARGETS_VARIABLE in container.environment.keys() - container.variables
+    if not has_gate_image(container.spec) or has_hidden_targets:
+        return False
+    return not may_find_server(call.auto, container)
+
+
+def check_empty_gate(container: ResolvedContainer, startup: Startup) -> Iterator[Finding]:
+    """Yield a warning with the targets that an empty gate should have."""
+    if container.where is not Where.INIT or not is_gate(container.spec):
+        return
+    if not _is_empty_by_accident(container):
+        return
+    targets = _missing_targets(container.workload, startup)
+    if not targets:
+        return
+    used = " and ".join(f"{edge.address} ({edge.evidence})" for edge in targets.values())
+    problem = f"its gate waits for nothing, but the pod uses {used}"
+    remedy = f"add {' and '.join(targets)} to the annotation {WAIT_FOR}"
+    if not is_injected(container.spec):
+        remedy = f"add {' and '.join(targets)} to the args of {container.name}"
+        if source := _source_of_variables(container, len(targets)):
+            remedy = f"copy env and envFrom from {source} to {container.name}, or {remedy}"
+    yield Finding(Level.WARNING, Rule.EMPTY, container.workload, problem, remedy)
+
+
+def _is_empty_by_accident(container: ResolvedContainer) -> bool:
+    """Return False if a gate may have a target, or if the user has chosen not to wait."""
+    annotations, auto = container.workload.template.metadata.annotations, gate(container).auto
+    if is_injected(container.spec):
+        if opening_reason(annotations.get(OPEN, "")):
+            return False
+        if not annotations.get(WAIT_FOR):
+            # The Component adds its gate for the label alone.
+            return True
+    if auto is None or auto[OPTIONAL] or not finds_nothing(container):
+        return False
+    return not may_find_server(auto.without(IGNORE), container)
+
+
+def _missing_targets(workload: Workload, startup: Startup) -> dict[str, Edge]:
+    """Return a target for each backing service that the pod can wait for, with its evidence."""
+    stack = startup.stack
+    gated = (edge for edge in wait_edges(workload, stack) if edge.wait and edge.wait.is_gate)
+    covered = {_destination(edge, stack) for edge in gated}
+    places = {container.name: where for container, where in workload.containers.items()}
+    edges = [edge for edge in address_edges(workload, stack) if edge.is_sure]
+    # The application's own settings come first, and among them those with a port.
+    edges.sort(key=lambda edge: (places[edge.evidence.container] is Where.INIT, not edge.port))
+    targets = {}
+    for edge in edges:
+        if _destination(edge, stack) in covered or places[edge.evidence.container] is Where.SIDECAR:
+            continue
+        target = _target_for(edge, stack)
+        # Other rules report an address that cannot work.
+        if not target or any(check_connection(edge, stack)) or _leads_back(edge, workload, startup):
+            continue
+        covered.add(_destination(edge, stack))
+        targets[target] = edge
+    return targets
+
+
+def _destination(edge: Edge, stack: Stack) -> frozenset[Workload] | str:
+    """Return the workloads behind an address, which several Services may share, or the address."""
+    return frozenset(servers(edge.service, stack) if edge.service else ()) or edge.address
+
+
+def _target_for(edge: Edge, stack: Stack) -> str:
+    """Return a target that needs no options, or "" unless the edge shows a backing service."""
+    server = server_of(edge, stack)
+    # An SRV record has neither an address nor a port.
+    if not server.category.is_backing_service or edge.scheme.endswith("+srv"):
+        return ""
+    # A password of digits may look like a port.
+    public_ports = (default_port(server.scheme), *(edge.service.ports if edge.service else ()))
+    may_be_secret = edge.evidence.origin is Origin.SECRET and server.port not in public_ports
+    # Unlike a single member of a cluster, its Service stays available during an upgrade.
+    place = place_of(edge.address, edge.client.namespace, stack)
+    host = edge.address.removeprefix(f"{place.pod}.") if place else edge.address
+    address = f"{host}:{'PORT' if may_be_secret or not server.port else server.port}"
+    # Other probes may need a password or TLS. Those of PostgreSQL and MySQL work without both.
+    known = service_named(server.scheme)
+    return f"{known.name}://{address}" if known and known.negotiates_tls else address
+
+
+def _leads_back(edge: Edge, workload: Workload, startup: Startup) -> bool:
+    """Return True if a server is the workload itself, uses it, or starts only after it."""
+    stack = startup.stack
+    if edge.service is None:
+        # The files may lack the namespace in `zk-0.zk.prod.svc`.
+        own_names = {service.name for service in services_of(workload, stack)}
+        return not own_names.isdisjoint(edge.address.split(".")[:2])
+
+    def used_by(client: Workload) -> Iterator[Workload]:
+        for onward in needs(client, stack):
+            if onward.service:
+                yield from servers(onward.service, stack)
+            elif isinstance(onward.server, Workload):
+                yield onward.server
+
+    return any(
+        workload in {server, *reachable(server, used_by)} or startup.comes_after(server, workload)
+        for server in servers(edge.service, stack)
+    )
+
+
+def _source_of_variables(container: ResolvedContainer, count: int) -> str:
+    """Return the name of a container in whose variables `auto` finds so many servers, or ""."""
+    auto = gate(container).auto
+    for other in resolved_containers(container.workload, container.stack):
+        if auto is None or other.where is not Where.MAIN:
+            continue
+        if len(guessed_targets(auto, (), other, has_timeout=False)) == count:
+            return other.name
+    return ""
