@@ -207,11 +207,13 @@ def test_only_a_whole_annotation_switches_the_gate_off(home: Namespace, targets:
 
 
 def test_other_namespaces_and_why(home: Namespace, namespace: Namespace) -> None:
-    """A pod outside the policy's namespaces gets no gate, and `why` says so."""
+    """A pod outside the policy's namespaces gets no gate, and `why` and `lint` say so."""
     namespace.apply(annotated("db:5432"))
     namespace.kubectl("wait", "pod/shop", "--for=condition=Ready", "--timeout=120s")
     assert order(namespace.get("pod", "shop")) == []
     assert "but no gate" in why(namespace)
+    admin = User(namespace.cluster, kubeconfig("admin"))
+    assert "but no gate" in admin.precheck("lint", "--cluster", "-n", namespace.name).stdout
 
 
 @both_ways

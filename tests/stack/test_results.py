@@ -6,13 +6,15 @@ from pathlib import Path
 
 import pytest
 
-from harness.builders import Json, workload
+from harness.builders import Json, annotated, workload
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.report.termination import TerminationLog
 from service_precheck.stack.lint.findings import Finding, Rule
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.injection import ARGUMENT
 from service_precheck.stack.model.containers.gate_log import read_termination_log
 from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
@@ -95,11 +97,11 @@ def owned(manifest: Json, owner: str) -> Json:
     return manifest
 
 
-def lint(whole: Json, *parts: Json) -> list[Finding]:
-    """Return the findings about skipped servers in a cluster with one workload."""
+def lint(whole: Json, *parts: Json, rule: Rule = Rule.SKIPPED) -> list[Finding]:
+    """Return the findings of a rule in a cluster with one workload."""
     first, *others = (parse_object(Document(item, "shop")) for item in (whole, *parts))
     found = findings(Startup(Stack([first], parts=others)))
-    return [finding for finding in found if finding.rule is Rule.SKIPPED]
+    return [finding for finding in found if finding.rule is rule]
 
 
 def test_lint_reports_a_workload_once(tmp_path: Path) -> None:
@@ -135,3 +137,37 @@ def test_other_init_containers_have_no_result() -> None:
     """Their messages may end with any word in brackets."""
     other = pod("a", "StatefulSet/shop", "migrated: 3 tables [ok]", image="migrate")
     assert lint(workload("shop", kind="StatefulSet"), other) == []
+
+
+def annotated_pod(name: str, owner: str, phase: str, day: int = 1, *, has_gate: bool) -> Json:
+    """Return a pod with the annotation, as the API server has stored it on this day."""
+    metadata = {"name": name, "uid": name, "annotations": {WAIT_FOR: "auto"}}
+    metadata["creationTimestamp"] = f"2027-01-{day:02}T00:00:00Z"
+    gates = [{"name": "precheck", "args": [ARGUMENT]}] if has_gate else []
+    spec = {"initContainers": gates, "containers": [{"name": "main"}]}
+    manifest = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+    return owned(manifest, owner) | {"status": {"phase": phase}}
+
+
+def test_lint_reports_pods_without_a_gate() -> None:
+    """They are older than the policy. A pod that has ended no longer matters."""
+    shop, owner = annotated(workload("shop", kind="StatefulSet"), "auto"), "StatefulSet/shop"
+    others = (
+        annotated_pod("a", owner, "Failed", has_gate=False),
+        annotated_pod("b", owner, "Running", has_gate=True),
+    )
+    assert lint(shop, *others, rule=Rule.ANNOTATION) == []
+    old = (annotated_pod(name, owner, "Running", has_gate=False) for name in "cd")
+    (finding,) = lint(shop, *others, *old, rule=Rule.ANNOTATION)
+    assert str(finding.subject) == "statefulset/shop"
+    assert finding.problem.startswith("c and 1 other pod have the annotation")
+
+
+@pytest.mark.parametrize("has_gate", [True, False])
+def test_the_last_pod_of_a_cron_job_decides(has_gate: bool) -> None:
+    """Most of the time, all its pods have ended."""
+    cron_job = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "report"}}
+    job = owned(workload("report-1", kind="Job"), "CronJob/report")
+    first = annotated_pod("a", "Job/report-1", "Succeeded", 1, has_gate=not has_gate)
+    last = annotated_pod("b", "Job/report-1", "Succeeded", 2, has_gate=has_gate)
+    assert bool(lint(cron_job, job, first, last, rule=Rule.ANNOTATION)) != has_gate

@@ -14,7 +14,7 @@ from service_precheck.stack.lint.gates.empty import check_empty_gate
 from service_precheck.stack.lint.gates.passwords import check_passwords
 from service_precheck.stack.lint.gates.programs import check_programs
 from service_precheck.stack.lint.gates.renamed import renamed_service
-from service_precheck.stack.lint.gates.results import check_results
+from service_precheck.stack.lint.gates.results import check_missing_gates, check_results
 from service_precheck.stack.lint.gates.sources import check_sources
 from service_precheck.stack.lint.upgrades.jobs import check_job
 from service_precheck.stack.lint.upgrades.quorums import check_count, check_members
@@ -61,6 +61,7 @@ def _all(startup: Startup) -> Iterator[Finding]:
         yield from check_release(release, stack)
     yield from check_cycles(startup)
     yield from check_results(stack)
+    yield from check_missing_gates(stack)
     for field in wrong_fields(stack.objects):
         # The errors are among the broken files.
         if not field.is_error:
