@@ -58,6 +58,14 @@ def test_a_gate_without_the_variables(variables: Json, target: str) -> None:
     assert finding.remedy == f"{copy}, or add {target} to the args of gate"
 
 
+@pytest.mark.parametrize("targets", ["auto#required", "auto#login#required\nmq:5672"])
+def test_a_required_server(targets: str) -> None:
+    """The gate would exit with status 2, even beside other targets."""
+    assert verdicts(worker(targets), *BROKER) == ["error empty"]
+    assert verdicts(worker(targets, BROKER_URL=URL), *BROKER) == []
+    assert verdicts(worker(targets, SETTING=FROM_SECRET), *BROKER) == []
+
+
 def test_the_members_of_a_cluster() -> None:
     """The target is their Service, because a single member is down during each upgrade."""
     web = annotated(app(workload("web"), "--zookeeper=zk-0.zk:2181,zk-1.zk:2181"), "auto")

@@ -21,12 +21,12 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.model.routing.selectors import servers, services_of
 from service_precheck.stack.model.start.startup import Startup
-from service_precheck.targets.auto import IGNORE
+from service_precheck.targets.auto import IGNORE, REQUIRED
 from service_precheck.targets.grammar import TARGETS_VARIABLE
 from service_precheck.targets.target import OPTIONAL
 
 
-def finds_nothing(container: ResolvedContainer) -> bool:
+def _finds_nothing(container: ResolvedContainer) -> bool:
     """Return True if the manifests prove that a gate has only `auto`, which finds no server."""
     call = gate(container)
     has_other_targets = call.targets or call.partial or call.unknown or call.paths
@@ -40,8 +40,14 @@ def finds_nothing(container: ResolvedContainer) -> bool:
 
 
 def check_empty_gate(container: ResolvedContainer, startup: Startup) -> Iterator[Finding]:
-    """Yield a warning with the targets that an empty gate should have."""
+    """Yield a finding with the targets that an empty gate should have."""
     if container.where is not Where.INIT or not is_gate(container.spec):
+        return
+    if _requires_absent_server(container):
+        problem = "its gate will exit with an error, because auto#required finds no server"
+        written = " and ".join(_missing_targets(container.workload, startup)) or "the servers"
+        remedy = f"give the gate the application's variables, or write {written} in place of auto"
+        yield Finding(Level.ERROR, Rule.EMPTY, container.workload, problem, remedy)
         return
     if not _is_empty_by_accident(container):
         return
@@ -58,6 +64,14 @@ def check_empty_gate(container: ResolvedContainer, startup: Startup) -> Iterator
     yield Finding(Level.WARNING, Rule.EMPTY, container.workload, problem, remedy)
 
 
+def _requires_absent_server(container: ResolvedContainer) -> bool:
+    """Return True if the manifests prove that `auto#required` finds no server."""
+    auto = gate(container).auto
+    if auto is None or not auto[REQUIRED] or not has_gate_image(container.spec):
+        return False
+    return not may_find_server(auto, container)
+
+
 def _is_empty_by_accident(container: ResolvedContainer) -> bool:
     """Return False if a gate may have a target, or if the user has chosen not to wait."""
     annotations, auto = container.workload.template.metadata.annotations, gate(container).auto
@@ -67,7 +81,7 @@ def _is_empty_by_accident(container: ResolvedContainer) -> bool:
         if not annotations.get(WAIT_FOR):
             # The Component adds its gate for the label alone.
             return True
-    if auto is None or auto[OPTIONAL] or not finds_nothing(container):
+    if auto is None or auto[OPTIONAL] or not _finds_nothing(container):
         return False
     return not may_find_server(auto.without(IGNORE), container)
 
