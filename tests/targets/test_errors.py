@@ -70,6 +70,30 @@ def test_only_harmless_text_is_repeated(text: str, shown: str) -> None:
     assert mask(text) == shown
 
 
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [
+        ("auto#logn", "auto#logn"),
+        ("auto#login#ignore=db:5432#timeout=soon", "auto#login#ignore=db:5432#timeout=soon"),
+        ("env(URL)#role=env(ROLE)#password-env=PW", "env(URL)#role=env(ROLE)#password-env=PW"),
+        ("auto#login#nosuch=tulip", "auto#login#nosuch=***"),
+        ("auto#tulip7", "auto#***"),
+        ("auto#ignore=redis://app:12#tulip@cache", "auto#ignore=***"),
+        ("env(URL)#password=a#tulip", "env(URL)#password=***"),
+        ("env(URL)#password=a#timeout=tulip", "env(URL)#password=***"),
+        ("env(URL)#sentinel-password=a#tulip", "env(URL)#sentinel-password=***"),
+        ("env(URL)#password-env=tulip", "env(URL)#password-env=***"),
+        ("env(URL)#password-file=tulip", "env(URL)#password-file=***"),
+        ("env(URL)#user=app:tulip", "env(URL)#user=***"),
+    ],
+)
+def test_auto_and_a_variable_appear_as_typed(text: str, shown: str) -> None:
+    """Only a value that may be secret is masked, together with all that follows it."""
+    for message in messages_about(text):
+        assert f"'{shown}')" in message
+        assert "tulip" not in message
+
+
 def test_a_scheme_does_not_quote_a_secret_variable() -> None:
     """The scheme's own message about a path masks the password from a variable."""
     with pytest.raises(UsageError) as caught:

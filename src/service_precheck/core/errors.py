@@ -66,7 +66,7 @@ class InvalidInput(NamedTuple):
     position: int | None = None
     kind: ErrorKind = ErrorKind.OTHER
     option: str = ""
-    # Only the parser sets the rest, which may contain secrets. `masking.for_display` removes it.
+    # Only the parser sets the rest, which may contain secrets. `quoting.for_display` removes it.
     part: str = ""  # the text at which the problem starts
     member: str = ""  # the text of the target that contains `part`
     corrected: str = ""  # a better address, or with a # a better `part`; shown only if harmless
@@ -77,7 +77,7 @@ class InvalidInput(NamedTuple):
 
     def __str__(self) -> str:
         given = self.given if len(self.given) <= 200 else f"{self.given[:200]}..."
-        # `given` masks all options, so their names help more than their positions.
+        # `given` may mask the options, so their names help more than their positions.
         detail = f"character {self.position}" if self.position else ""
         if self.option:
             detail = "" if f"#{self.option}" in self.problem else f"#{self.option}"

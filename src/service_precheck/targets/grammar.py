@@ -13,7 +13,7 @@ from service_precheck.system.environment import HAS_UNIX_SOCKETS
 from .building.tree import Builder
 from .building.variables import Variables
 from .groups import Group, GroupKind, Node, leaves, map_leaves
-from .masking import for_display, redacted
+from .masking import redacted
 from .options.security import ECHO_ADDS_LINE_BREAK, UNIX_SOCKET
 from .target import MAX_TARGET_LENGTH, NAME, Given, Target
 from .templates.reader import read_template
@@ -63,6 +63,8 @@ def parse_all(
             if probed:
                 check_files(members[-1])
         except UsageError as error:
+            from .quoting import for_display  # noqa: PLC0415 only for errors
+
             shown = text if len(text) <= MAX_TARGET_LENGTH else ""
             errors += (for_display(found, shown, place) for found in error.errors[:MAX_ERRORS])
             # The next texts may be the rest of an unclosed group, or even of a password in it.

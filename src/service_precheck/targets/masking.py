@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Iterator
 from itertools import islice
 
-from service_precheck.core.errors import InvalidInput, Masked, suggestion
+from service_precheck.core.errors import InvalidInput, Masked
 from service_precheck.core.secrets import Secrets
 
 # Only errors need these patterns, so `re` compiles them at their first use.
@@ -66,25 +66,4 @@ def redacted(errors: Iterable[InvalidInput], secrets: tuple[str, ...]) -> tuple[
     return tuple(
         error._replace(problem=redact(error.problem), correction=redact(error.correction))
         for error in errors
-    )
-
-
-def for_display(error: InvalidInput, argument: str, place: str) -> InvalidInput:
-    """Return the parser's error about `argument`, the user's text, without any unmasked input."""
-    shown = mask(argument)
-    address, _, options = error.member.partition("#")
-    correction = error.correction
-    if error.corrected and address and address in shown:
-        if not error.corrected.startswith("#"):
-            correction = suggestion(error.corrected) + (" with the same options" if options else "")
-        elif error.member == address + error.part:
-            correction = suggestion(address + error.corrected)
-    member = error.member if error.member and error.member in argument else argument
-    start = argument.find(member)
-    if error.part and error.part in member:
-        start += member.rfind(error.part)
-    given = Masked("") if shown == "***" else shown
-    position = start + 1 if start else None
-    return InvalidInput(
-        error.problem, correction + error.remark, place, given, position, error.kind, error.option
     )

@@ -22,7 +22,7 @@ from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.grammar import TARGETS_VARIABLE, check_files, lines, parse_all
 from service_precheck.targets.groups import Group, GroupKind, Node
-from service_precheck.targets.masking import for_display, mask
+from service_precheck.targets.masking import mask
 from service_precheck.targets.target import COMMON, NAME, Given
 
 from .databases import check_connection, database_connection
@@ -150,6 +150,8 @@ def _add(project: Project, backend: Backend) -> None:
         project.notes.append(f"{place} is not checked, because {error}; {advice}")
     except UsageError as error:
         place += f' with PRECHECK["options"]["{name}"]' if options else ""
+        from service_precheck.targets.quoting import for_display  # noqa: PLC0415 only for errors
+
         raise UsageError(*(for_display(found, "", place) for found in error.errors)) from None
     except Exception as error:
         # This runs the code of other packages. Their messages may contain a password.

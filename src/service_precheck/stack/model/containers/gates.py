@@ -34,7 +34,7 @@ from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Node, is_auto, leaves
-from service_precheck.targets.masking import for_display
+from service_precheck.targets.quoting import for_display
 from service_precheck.targets.target import ON_TIMEOUT, OPTIONAL, TIMEOUT, Target
 from service_precheck.targets.templates.reader import read_template
 from service_precheck.targets.templates.template import (
