@@ -88,6 +88,9 @@ FOUND = {
     "ARGS=serve --db postgres://db quietly": POSTGRESQL,
     "CONFIG=cache:\n  url: redis://kv\nlog level": REDIS,
     "RABBITMQ_HOST=mq | RABBITMQ_SSL=true": "amqps://mq:5671/",
+    "TEMPORAL_ADDRESS=flow:7233": "temporal://flow:7233/",
+    "TEMPORAL_DB_HOST=db": f"any({POSTGRESQL}, {MYSQL})",
+    "DB_HOST=temporal-db": "any(postgresql://temporal-db:5432/, mysql://temporal-db:3306/)",
     # Names that only resemble those of secrets
     "TOKEN_STORE=redis://kv": REDIS,
     "ACCESS_TOKEN_REDIS_HOST=kv": REDIS,
@@ -114,6 +117,7 @@ NOT_FOUND = (
     "KAFKA_SCHEMA_REGISTRY_URL=http://registry:8081",
     "RABBITMQ_MANAGEMENT_URL=http://rabbitmq:15672",
     "RABBITMQ_VHOST=rabbitmq",
+    "TEMPORAL_UI_URL=http://temporal-ui:8080 | TEMPORAL_NAMESPACE=shop",
     "CACHE_DRIVER=redis | REDIS_IMAGE=redis:7 | POSTGRES_DB=postgres | REDIS_HOST=",
     "DB_BACKUP_TIME=03:30 | POSTGRES_VERSION=postgres:16",
     "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092",

@@ -178,7 +178,7 @@ SERVICES = (
         serves_http=True,
     ),
     KnownService("grpc", probe="grpc.probe", tls=TlsScheme("grpcs")),
-    KnownService("temporal", probe="grpc.temporal", shared_ports=(7233,)),
+    KnownService("temporal", Category.QUEUE, probe="grpc.temporal", shared_ports=(7233,)),
     KnownService(
         "kube", probe="kube.probe", nicknames=("k8s", "kubernetes"), urls_name_servers=False
     ),

@@ -70,9 +70,14 @@ def names_scheme(name: str, scheme: str) -> bool:
 @lru_cache(maxsize=8192)
 def backing_service_in(name: str) -> KnownService | None:
     """Return the backing service at the end of a name such as `shop-postgres16-rw`, or None."""
-    for word in reversed(words_in(name)):
+    words = words_in(name)
+    for word in reversed(words):
         if word not in CATEGORIES and not is_qualifier(word):
             known = product_named(word)
+            is_queue = known is not None and known.category is Category.QUEUE
+            if is_queue and category_in(words) is Category.DATABASE:
+                # `temporal-db` is the database in which Temporal keeps its data.
+                return None
             return known if known and known.category.is_backing_service else None
     return None
 
