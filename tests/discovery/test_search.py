@@ -68,6 +68,7 @@ FOUND = {
     "DB_HOST=db | DB=mariadb": MYSQL,
     "DB_READ_HOST=db | DB_PORT=3306": MYSQL,
     "DB_HOST=shop-postgresql.prod.svc": "postgresql://shop-postgresql.prod.svc:5432/",
+    "STATE_DB_URL=db:3306/shop?a=b": MYSQL,
     "DB_HOST=db | DB_PORT=7777": "db:7777",
     "DB_HOST=db": f"any({POSTGRESQL}, {MYSQL})",
     "JOBS_HOST=kv | JOBS_PORT=6379": REDIS,

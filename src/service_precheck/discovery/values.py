@@ -201,11 +201,14 @@ def _may_have_later_hosts(connection: Connection) -> bool:
 
 
 def _in_list(value: str) -> list[Address]:
-    """Return the addresses in `a:1,b:2`, in a JSON list, or in `a:1/path`."""
+    """Return the addresses in `a:1,b:2`, in a JSON list, or in `a:1/path?query`."""
     if value.startswith("/"):
         raise Skip(_SOCKET)
     if value.startswith(('["', "['")):
         value = re.sub("[\"']", "", value[1:-1])
+    if "@" not in value:
+        # The parameters in `db:3306/shop?a=b` name no host.
+        value = value.partition("?")[0]
     # The options of StackExchange.Redis follow its hosts.
     parts = list(takewhile(lambda part: "=" not in part, map(str.strip, re.split("[,;]", value))))
     if any("@" in part for part in parts):
