@@ -226,6 +226,21 @@ def test_the_user_overrules_a_guess(target: str) -> None:
     assert (names(found), list(found.skipped)) == (POSTGRESQL, ["REDIS_HOST"])
 
 
+@pytest.mark.parametrize(
+    ("value", "reason"),
+    [
+        ("rabbit://app:tulip7@mq-0:5672,app:tulip7@mq-1:5672/shop", "credentials for each host"),
+        ("amqp://app:tulip7@mq-0,app:tulip7@mq-1", "credentials for each host"),
+    ],
+)
+def test_the_reason_to_skip_a_url(value: str, reason: str) -> None:
+    """The gate explains why it skips the URL of a backing service, whatever its name is."""
+    found = discovered(f"TRANSPORT_URL={value}")
+    assert not found.targets
+    assert reason in found.skipped["TRANSPORT_URL"]
+    assert "tulip7" not in repr(found)
+
+
 def test_the_number_of_targets_is_bounded() -> None:
     """The settings beyond the limit count as skipped."""
     found = discovered(" | ".join(f"URL_{number}=redis://kv{number}" for number in range(70)))

@@ -11,7 +11,7 @@ from service_precheck.net.addresses import read_port
 from . import tls
 from .keys import DRIVER_ENDINGS, Key, Meaning, key_named
 from .settings import Settings
-from .values import DATABASE_FILES, Address, Place, Skip, addresses_in
+from .values import DATABASE_FILES, Address, Place, Skip, addresses_in, has_backing_scheme
 from .words import CATEGORIES, backing_service_in, products_in
 
 MAX_VALUE_LENGTH = 16_384
@@ -67,7 +67,7 @@ def servers_for_auto(index: ServerIndex, name: str) -> list[Address]:
         # Object stores are often far away, and few applications need them to start.
         found = [address for address in index.addresses(key) if address.service is not S3]
     except Skip:
-        if is_expected:
+        if is_expected or has_backing_scheme(settings.values[name]):
             raise
         return []
     if found and key.is_no_destination:

@@ -13,7 +13,7 @@ from service_precheck.catalogue.rows import KnownService
 from service_precheck.connections import reader
 from service_precheck.connections.connection import Connection
 from service_precheck.connections.demands import Tls
-from service_precheck.connections.formats.credentials import is_cut_password
+from service_precheck.connections.formats.credentials import FOR_EACH_HOST, is_cut_password
 from service_precheck.connections.hosts import read_host
 from service_precheck.connections.kinds import Format, kind_of
 from service_precheck.connections.text import Text
@@ -155,6 +155,11 @@ def _in_url(text: str) -> list[Address]:
     return _in_string(url) if may_be_server else []
 
 
+def has_backing_scheme(value: str) -> bool:
+    """Return True if a value starts like the URL of a backing service."""
+    return _service(kind_of(value).scheme) is not None
+
+
 def _service(scheme: str) -> KnownService | None:
     return next((known for known in products_in(scheme) if known.category.is_backing_service), None)
 
@@ -167,6 +172,8 @@ def _in_string(text: str) -> list[Address]:
         raise Skip(UNREADABLE) from None
     if connection.socket:
         raise Skip(_SOCKET)
+    if any(setting.error == FOR_EACH_HOST for setting in connection.unsupported):
+        raise Skip("it seems to have credentials for each host; name the hosts as targets")
     if not connection.hosts or _may_have_later_hosts(connection):
         raise Skip(UNREADABLE)
     scheme = connection.scheme

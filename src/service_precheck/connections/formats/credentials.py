@@ -31,7 +31,7 @@ UNENCODED = InvalidInput(
     "%3F for ? and %23 for #; or use #password-file=PATH",
     part="@",
 )
-_FOR_EACH_HOST = InvalidInput(
+FOR_EACH_HOST = InvalidInput(
     "the URL seems to contain credentials for each of several hosts",
     "write the credentials once, before the first host; in a password, write @ as %40",
     part="@",
@@ -157,7 +157,7 @@ def problems(userinfo: str, kind: Kind) -> tuple[InvalidInput, ...]:
         return ()
     if "," in userinfo.partition("@")[2]:
         # In `app:X@a,app:Y@b`, the first host would become a part of the password.
-        return (_FOR_EACH_HOST,)
+        return (FOR_EACH_HOST,)
     is_in_password = "@" in userinfo.partition(":")[2]
     if kind.service == "mongodb" or (is_in_password and _is_for_sqlalchemy(kind)):
         return (UNENCODED,)
