@@ -231,6 +231,8 @@ def test_the_user_overrules_a_guess(target: str) -> None:
     [
         ("rabbit://app:tulip7@mq-0:5672,app:tulip7@mq-1:5672/shop", "credentials for each host"),
         ("amqp://app:tulip7@mq-0,app:tulip7@mq-1", "credentials for each host"),
+        ("jdbc:postgresql://${DB_HOST:localhost}:5432/shop", "does not expand placeholders"),
+        ("redis://:tulip7@kv:${PORT}", "does not expand placeholders"),
     ],
 )
 def test_the_reason_to_skip_a_url(value: str, reason: str) -> None:

@@ -19,6 +19,11 @@ _PLACEHOLDERS = (
 )
 
 
+def has_reference(text: str) -> bool:
+    """Return True if an address contains the start of `${NAME}`, `$(NAME)` or `{{ NAME }}`."""
+    return any(start in text for start in ("${", "$(", "{{"))
+
+
 def is_placeholder(value: str) -> bool:
     """Return True if a user, a password or a database only refers to the real one."""
     # A block in YAML ends with a line break.

@@ -10,8 +10,17 @@ from service_precheck.net.addresses import read_port
 
 from . import tls
 from .keys import DRIVER_ENDINGS, Key, Meaning, key_named
+from .placeholders import has_reference
 from .settings import Settings
-from .values import DATABASE_FILES, Address, Place, Skip, addresses_in, has_backing_scheme
+from .values import (
+    DATABASE_FILES,
+    UNEXPANDED,
+    Address,
+    Place,
+    Skip,
+    addresses_in,
+    has_backing_scheme,
+)
 from .words import CATEGORIES, backing_service_in, products_in
 
 MAX_VALUE_LENGTH = 16_384
@@ -74,6 +83,8 @@ def servers_for_auto(index: ServerIndex, name: str) -> list[Address]:
         raise Skip("its name shows that the application does not connect to it")
     if found and _is_switched_off(settings, key):
         raise Skip("another setting switches it off")
+    if is_expected and not found and has_reference(settings.values[name]):
+        raise Skip(UNEXPANDED)
     if is_expected and not found and settings.values[name]:
         raise Skip("it is not the address of a database, cache, queue or search server")
     return found
@@ -147,6 +158,8 @@ def _with_port(settings: Settings, key: Key, address: Address) -> Address:
     for name, text in _partners(settings, key, "port", "portnumber", "hostport").items():
         if port := read_port(text):
             return address._replace(port=port, partners=(name,))
+        if has_reference(text):
+            raise Skip("its port is a placeholder, and the gate does not expand placeholders")
         raise Skip("the setting for its port is not a port number")
     return address
 

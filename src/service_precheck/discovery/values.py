@@ -21,11 +21,13 @@ from service_precheck.core.errors import UsageError
 from service_precheck.core.secret_names import password_start
 from service_precheck.net.addresses import is_address, is_name, one_spelling
 
+from .placeholders import has_reference
 from .words import products_in
 
 # A longer list of hosts is cut.
 MAX_ALTERNATIVES = 10
 UNREADABLE = "it is not an address that the gate can read"
+UNEXPANDED = "it has a placeholder, and the gate does not expand placeholders"
 _SOCKET = "it names a Unix socket"
 # These schemes do not show the protocol.
 _TLS_TRANSPORTS = ("tls", "ssl", "sasl_ssl")
@@ -169,7 +171,7 @@ def _in_string(text: str) -> list[Address]:
     try:
         connection = reader.read(Text(text), {})
     except UsageError:
-        raise Skip(UNREADABLE) from None
+        raise _unreadable(text) from None
     if connection.socket:
         raise Skip(_SOCKET)
     if any(setting.error == FOR_EACH_HOST for setting in connection.unsupported):
@@ -236,8 +238,12 @@ def _host_and_port(text: str) -> tuple[str, int | None]:
     try:
         host, port = read_host(text)
     except UsageError:
-        raise Skip(UNREADABLE) from None
+        raise _unreadable(text) from None
     return _checked(host), port
+
+
+def _unreadable(text: str) -> Skip:
+    return Skip(UNEXPANDED if has_reference(text) else UNREADABLE)
 
 
 def _checked(host: str) -> str:

@@ -21,8 +21,7 @@ MAX_FILE_BYTES = 256 * 1024
 FILE_TIMEOUT_SECONDS = 5.0
 MAX_NOTES = 100
 NOTHING_FOUND = (
-    "found no database, cache, queue or search server to check; name the servers as targets, or "
-    "add their file with auto#file=PATH"
+    "found no database, cache, queue or search server to check; name the servers as targets"
 )
 
 
@@ -70,7 +69,8 @@ def expand(
     del notes[MAX_NOTES:]
     members = [node for node in root.members if not is_auto(node)]
     if not found.targets:
-        notes.append("found no further server to check" if members else NOTHING_FOUND)
+        advice = "" if merged(root.members)[FILE] else ", or add their file with auto#file=PATH"
+        notes.append("found no further server to check" if members else NOTHING_FOUND + advice)
     members += found.targets
     return root.replace(need=len(members), members=tuple(members), notes=tuple(notes))
 
