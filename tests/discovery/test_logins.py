@@ -12,6 +12,7 @@ from service_precheck.targets.groups import leaves, may_start_without
 from service_precheck.targets.target import Check
 from tests.discovery.examples import LOGIN, PG, SHOP, both, first, nodes, spelled, variables
 
+DOTNET = "Host=db;Username=app;Password=pw;Database=shop"
 # fmt: off
 LOGINS = {
     # Endings, in any spelling
@@ -44,6 +45,12 @@ LOGINS = {
     "CLICKHOUSE_URL=http://olap:8123/shop | CLICKHOUSE_USER=app | CLICKHOUSE_PASSWORD=pw":
         "clickhouse://app:pw@olap:8123/shop",
     "NATS_URL=nats://app:pw@bus": "nats://app:pw@bus:4222/",
+    # A string that the drivers of .NET for both PostgreSQL and MySQL accept
+    f"ConnectionStrings__Shop={DOTNET}": f"{SHOP} mysql://app:pw@db:3306/shop",
+    f"ConnectionStrings__Postgres={DOTNET}": SHOP,
+    f"X={DOTNET};Port=7": "postgresql://app:pw@db:7/shop mysql://app:pw@db:7/shop",
+    f"X={DOTNET} | PGSSLMODE=verify-full":
+        f"{SHOP}#tls=require mysql://app:pw@db:3306/shop#tls=require",
     # Roles
     f"DB_READ_HOST=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
     f"DB_HOST_REPLICA_2=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
@@ -125,6 +132,8 @@ DOUBTS = {
     f"{PG} | DB_SSL_VERIFY=true": ("the TLS setting DB_SSL_VERIFY", ""),
     f"DB_URL={SHOP}?sslcrl=/a": ("?sslcrl=", "postgresql://db:5432/DATABASE#user=NAME"),
     f"DB_URL={SHOP}?ssl_ciphers=x": ("?ssl_ciphers=", ""),
+    f"X={DOTNET};SSL Mode=VerifyFull": ("the TLS setting X", "env(X)#tls=require "),
+    f"X={DOTNET};Ssl=true": ("security setting in part 5", ""),
     "DB_URL=mongodb://${USER}:${PASSWORD}@db": ("placeholder", ""),
     "DB_URL=postgres://app:pw@db | DB_NAME=${TENANT}": ("the database is", "env(DB_URL)#database="),
     'PGHOST=db | PGUSER=app | PGPASSWORD="pw"': ("in quotes", ""),

@@ -56,6 +56,28 @@ def read(text: Text, environment: Mapping[str, str]) -> Connection:
     return interpret(split(rest, kind), environment)
 
 
+def readings_of(text: Text, environment: Mapping[str, str]) -> list[Connection]:
+    """Return both meanings of a string of .NET that fits just PostgreSQL and MySQL, or else none.
+
+    Each has the demands and the unsupported settings of both. Raises UsageError as `read` does.
+    """
+    kind = kind_of(text.outline)
+    if kind.format is not Format.DOTNET or kind.prefix:
+        return []
+    from .formats import dotnet  # noqa: PLC0415 rarely needed
+
+    protocols = ("postgresql", "mysql")
+    if dotnet.possible_databases(text) != set(protocols):
+        return []
+    _check_printable(text)
+    first, second = (
+        interpret(dotnet.split(text, Kind(Format.DOTNET, name)), environment) for name in protocols
+    )
+    demands = first.demands.with_more(second.demands)
+    unsupported = first.unsupported + second.unsupported
+    return [found._replace(demands=demands, unsupported=unsupported) for found in (first, second)]
+
+
 def split_general_url(text: Text, of_service: Kind) -> Parts:
     """Return the parts of a URL like `http://` or `tcp://`, for a service that it does not name.
 

@@ -7,8 +7,9 @@ There are three steps. First, the setting's own value gives a connection:
 | a driver's string | `postgres://app@db/shop` | as the driver reads it |
 | a URL with a general scheme | `http://app@logs:9200` | as the clients of its service read it |
 | hosts | `db:5432` | one for each service that may be there |
+| a string for two drivers | `Host=db;Database=shop` | the same, as each driver reads it |
 
-In the last two rows, only a name or a port shows the protocol, so the connection `is_inferred`.
+In the last three rows, only a name or a port shows the protocol, so the connection `is_inferred`.
 
 Second, `partners.py` supplies the login and the database. Third, `tls.py` supplies the separate
 demands. Both only add to the value's own fields, and never weaken its demands. `Connection.sources`
@@ -20,7 +21,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 from urllib.parse import urlencode
 
-from service_precheck.catalogue.lookup import default_port, scheme_over_tls
+from service_precheck.catalogue.lookup import default_port, scheme_over_tls, service_named
 from service_precheck.catalogue.rows import Category
 from service_precheck.connections import reader
 from service_precheck.connections.connection import Connection, Remedy, Unsupported, doubt
@@ -76,6 +77,8 @@ def server_in(index: ServerIndex, key: Key, environment: Mapping[str, str]) -> S
     if kind_of(value).format is Format.BARE and "://" not in value:
         connections = _for_hosts(key, addresses, environment)
         own_mode = Tls.UNSPECIFIED
+    elif connections := _for_readings(reader.readings_of(Text(value), environment), addresses):
+        own_mode = min(map(_own_mode, connections))
     else:
         texts = [text.outline for text in reader.brokers_in(Text(value))] or strings_in(value)
         connections = [_for_string(text, addresses, environment) for text in texts]
@@ -93,10 +96,8 @@ def _for_hosts(
     key: Key, addresses: list[Address], environment: Mapping[str, str]
 ) -> list[Connection]:
     """Return a connection for each service that may be at some hosts."""
-    if key.category is Category.DATABASE and not any(address.service for address in addresses):
-        addresses = [
-            usual for address in addresses for usual in assuming(address, *USUAL_DATABASES)
-        ]
+    if key.category is Category.DATABASE:
+        addresses = _or_usual_databases(addresses)
     connections = []
     for service in dict.fromkeys(address.service for address in addresses):
         own = [address for address in addresses if address.service is service]
@@ -107,6 +108,23 @@ def _for_hosts(
     # If MySQL may be there instead of PostgreSQL, it must not evade PGSSLMODE.
     first, *others = connections
     return [first, *(other._replace(demands=first.demands) for other in others)]
+
+
+def _for_readings(readings: list[Connection], addresses: list[Address]) -> list[Connection]:
+    """Return those readings of a string whose service may be at its addresses."""
+    connections = []
+    for reading in readings:
+        service = service_named(reading.scheme)
+        if own := [found for found in _or_usual_databases(addresses) if found.service is service]:
+            connections.append(_inferred(reading, own))
+    return connections
+
+
+def _or_usual_databases(addresses: list[Address]) -> list[Address]:
+    """Return PostgreSQL and MySQL at each address, unless something shows the service."""
+    if any(address.service for address in addresses):
+        return addresses
+    return [usual for address in addresses for usual in assuming(address, *USUAL_DATABASES)]
 
 
 def _for_string(text: str, addresses: list[Address], environment: Mapping[str, str]) -> Connection:

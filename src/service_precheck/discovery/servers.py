@@ -145,7 +145,8 @@ def _complete(settings: Settings, key: Key, address: Address) -> list[Address]:
     if address.port:
         return [address] if address.is_database or (key.is_address and key.category) else []
     if address.is_database:
-        return assuming(address, *USUAL_DATABASES, _SQL_SERVER)
+        others = (_SQL_SERVER,) if address.may_be_sql_server else ()
+        return assuming(address, *USUAL_DATABASES, *others)
     if key.category is Category.DATABASE and key.meaning is not Meaning.URL:
         return assuming(address, *USUAL_DATABASES)
     if key.category:

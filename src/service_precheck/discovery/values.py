@@ -56,6 +56,7 @@ class Address(NamedTuple):
     """One host in a value. `port` and `service` are None if the value does not show them.
 
     is_database: True if the form of the value is that of a database's connection string.
+    may_be_sql_server: False if the value has a keyword that SQL Server's driver rejects.
     has_path: True if an HTTP URL has a path.
     is_assumed: True if the service is only one of several that the host may run.
     is_srv: True if the host is the name of MongoDB's SRV record.
@@ -67,6 +68,7 @@ class Address(NamedTuple):
     port: int | None = None
     service: KnownService | None = None
     is_database: bool = False
+    may_be_sql_server: bool = True
     is_http: bool = False
     has_path: bool = False
     uses_tls: bool = False
@@ -170,6 +172,7 @@ def _in_string(text: str) -> list[Address]:
     """Return the addresses in one URL or connection string, even if it has unsupported settings."""
     try:
         connection = reader.read(Text(text), {})
+        readings = reader.readings_of(Text(text), {})
     except UsageError:
         raise _unreadable(text) from None
     if connection.socket:
@@ -188,6 +191,7 @@ def _in_string(text: str) -> list[Address]:
             port or (None if scheme in _TRANSPORTS else default_port(scheme)),
             service,
             is_database=bool(connection.database),
+            may_be_sql_server=not readings,
             is_http=scheme in _WEB,
             has_path=connection.path.strip("/") != "" or bool(connection.query),
             uses_tls=demands_tls or scheme in (*_TLS_TRANSPORTS, *tls_schemes()),

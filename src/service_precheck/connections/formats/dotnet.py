@@ -61,9 +61,9 @@ def split(text: Text, kind: Kind) -> Parts:
     """Return the parts of the text after the prefix, all as parameters. Raises UsageError.
 
     The parameters have the names in `Keywords.parameters`. The last value counts, and an empty one
-    means the default.
+    means the default. The scheme or the prefix of `kind` may name the protocol.
     """
-    named = kind.prefix.removeprefix("dotnet:").removesuffix(":")
+    named = kind.scheme or kind.prefix.removeprefix("dotnet:").removesuffix(":")
     if named and named not in PROTOCOLS:
         raise invalid("the protocol after dotnet: is unknown", _HOW_TO_NAME)
     problems: list[InvalidInput] = []
@@ -147,8 +147,20 @@ def _between_commas(text: Text, problems: list[InvalidInput]) -> list[_Setting]:
     return [*settings, _Setting("host", ",".join(hosts), 1)]
 
 
+def possible_databases(text: Text) -> set[str]:
+    """Return the protocols whose drivers accept a string without a prefix. Raises UsageError."""
+    possible, _ = _fitting(_between_semicolons(text), DATABASES)
+    return possible
+
+
 def _protocol_of(settings: list[_Setting], protocols: Mapping[str, Keywords]) -> str:
     """Return the only protocol that fits all settings if one of them is evidence, or else ""."""
+    possible, has_evidence = _fitting(settings, protocols)
+    return possible.pop() if len(possible) == 1 and has_evidence else ""
+
+
+def _fitting(settings: list[_Setting], protocols: Mapping[str, Keywords]) -> tuple[set[str], bool]:
+    """Return the protocols that fit all settings, and whether one of the settings is evidence."""
     possible = set(protocols)
     has_evidence = False
     for keyword, value, *_ in settings:
@@ -159,7 +171,7 @@ def _protocol_of(settings: list[_Setting], protocols: Mapping[str, Keywords]) ->
         elif accepting:
             possible &= accepting
             has_evidence |= keyword not in WIDESPREAD
-    return possible.pop() if len(possible) == 1 and has_evidence else ""
+    return possible, has_evidence
 
 
 def _problems(settings: list[_Setting], keywords: Keywords) -> Iterator[InvalidInput]:
