@@ -292,6 +292,15 @@ def test_a_variable_cannot_contain_whole_parameters(end: str, value: str) -> Non
         parse_all([(f"postgresql://app@db/shop{end}", "")], {"Q": value})
 
 
+@pytest.mark.parametrize("text", ["redis://db:{}", "tcp://db:{}/", "db:{}", "host=db port={}"])
+def test_a_service_link_in_place_of_a_port(text: str) -> None:
+    """The message names the variable and its source. As a whole target, the link is valid."""
+    link = {"DB_PORT": "tcp://10.96.0.7:6379"}
+    with pytest.raises(UsageError, match=r"DB_PORT is not a port.*Kubernetes.*write 6379"):
+        parse_all([(text.format("env(DB_PORT)"), "")], link)
+    assert parse_all([("env(DB_PORT)", "")], link).members
+
+
 def test_a_user_with_a_password_in_one_variable() -> None:
     """The output would show both as the user."""
     with pytest.raises(UsageError, match="LOGIN seems to contain a password"):

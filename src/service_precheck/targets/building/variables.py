@@ -1,5 +1,6 @@
 """The values of the environment variables, and the rules for using one in a template."""
 
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from service_precheck.connections.text import Text
@@ -9,6 +10,9 @@ from service_precheck.system.environment import secret_problem
 from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
 from service_precheck.targets.target import is_usual_name
 from service_precheck.targets.templates.template import OptionTemplate, Phrase, Place, Variable
+
+# Kubernetes sets `DB_PORT` to such a value for the Service `db`. The group is the port.
+_SERVICE_LINK = r"(?:tcp|udp|sctp)://[\da-f.:\[\]]+:(\d+)"
 
 
 class Variables:
@@ -66,6 +70,9 @@ class Variables:
             # The application would get the value as it is, and fail after the gate has opened.
             reason = "starts or ends with white space or a line break"
             advice = f"remove it from the value; {ECHO_ADDS_LINE_BREAK}"
+        elif variable.is_port and "://" in value and (link := re.fullmatch(_SERVICE_LINK, value)):
+            reason = "is not a port number, but a URL that Kubernetes has set for a Service"
+            advice = f"write {link[1]} in its place, or set {name} in the container's env"
         else:
             return None
         problem = f"the environment variable {name} {reason}"

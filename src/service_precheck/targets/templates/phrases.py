@@ -98,7 +98,10 @@ def _in_address(reference: re.Match[str], before: str, after: str) -> Variable:
     place, parameter = place_between(before, after)
     is_whole = before.endswith((":", "password=")) and after[:1] in ("", "@", "&", ";", " ")
     may_be_empty = place is Place.PASSWORD and is_whole
-    return _variable(reference, place)._replace(may_be_empty=may_be_empty, parameter=parameter)
+    follows_host = place in (Place.ADDRESS, Place.HOST) and before.endswith(":")
+    is_port = follows_host or parameter.lower() == "port"
+    variable = _variable(reference, place)
+    return variable._replace(may_be_empty=may_be_empty, is_port=is_port, parameter=parameter)
 
 
 def _reject_other_spellings(written: str) -> None:

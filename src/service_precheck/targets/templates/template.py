@@ -40,6 +40,7 @@ class Variable(NamedTuple):
 
     may_be_empty: True if the target checks the same without a value, as with a whole password.
     is_in_script: True in an argument of `exec:`.
+    is_port: True in `db:env(PORT)` and `port=env(PORT)`.
     names_secret: True in `kube://secret/env(TLS_SECRET)`, where the value is only a name.
     parameter: the name before the `=`, for the value of a parameter or a setting.
     """
@@ -49,6 +50,7 @@ class Variable(NamedTuple):
     place: Place
     may_be_empty: bool = False
     is_in_script: bool = False
+    is_port: bool = False
     names_secret: bool = False
     parameter: str = ""
 
