@@ -109,6 +109,14 @@ def test_a_word_switches_the_gate_off(tmp_path: Path) -> None:
     assert understand(["off"], {}).root.members
 
 
+@pytest.mark.parametrize("word", ["true", "True", "yes", "no", "on", "null", "enabled"])
+def test_other_words_are_not_switches(tmp_path: Path, word: str) -> None:
+    """The gate would wait for ever for such a host. With a scheme or a port, it is one."""
+    with pytest.raises(UsageError, match=r"write auto#login .* or off"):
+        understand(list(volume(tmp_path, word)), {})
+    assert len(understand(list(volume(tmp_path, f"dns://{word}\n{word}:80")), {}).root.members) == 2
+
+
 @pytest.mark.parametrize("name", ["policy.yaml", "component/kustomization.yaml"])
 def test_the_file_that_allows_a_restart(tmp_path: Path, name: str) -> None:
     """The policy and the Component give it the name that the gate looks for."""

@@ -24,6 +24,8 @@ MAX_ERRORS = 100
 TARGETS_VARIABLE = "PRECHECK_TARGETS"
 # Alone in the annotation, one of these words switches the gate off. The policy has the same list.
 OFF_WORDS = ("false", "disabled", "none", "off")
+# People mistake the annotation for a switch, and templates write some of these for a missing value.
+_SWITCH_WORDS = ("true", "yes", "on", "enable", "enabled", "1", "no", "disable", "0", "null", "nil")
 
 
 def parse(text: str) -> Node:
@@ -56,7 +58,7 @@ def parse_all(
     for text, place in texts:
         try:
             if in_annotation:
-                _reject_off_word(text)
+                _reject_switch(text)
             members.append(_read(text, builder))
             if in_annotation:
                 _reject_programs(members[-1])
@@ -88,12 +90,17 @@ def _read(argument: str, builder: Builder) -> Node:
     return node
 
 
-def _reject_off_word(text: str) -> None:
+def _reject_switch(text: str) -> None:
     """Raise UsageError, because the word would otherwise be a host that never exists."""
     if text.lower() in OFF_WORDS:
         problem = "this word switches the gate off only if it is the whole annotation"
         advice = f"remove it or all other lines; for a host with this name, write dns://{text}"
         raise invalid(problem, advice)
+    if text.lower() in _SWITCH_WORDS:
+        advice = "write auto#login to wait for the application's servers, or off to wait for none"
+        if text.isalpha():
+            advice += f"; for a host with this name, write dns://{text}"
+        raise invalid("the annotation takes targets, and this word is not one", advice)
 
 
 def _reject_programs(node: Node) -> None:
