@@ -11,12 +11,13 @@ from service_precheck.core.errors import NotReady, UsageError, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.sql import WHO_MIGRATES
 from service_precheck.targets.target import Target
 
 from .histories import History, Progress
 from .needed import NeededMigrations
 from .needs import read_needs
-from .tables import WHO_MIGRATES, SqlSession, read_table
+from .tables import SqlSession, read_table
 from .tools import MigrationTool
 
 

@@ -8,14 +8,11 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.sql import MAX_ALL_ROWS, Row, is_true
+from service_precheck.net.sql import MAX_ALL_ROWS, WHO_MIGRATES, Row, is_true
 
 from .needed import NeededMigrations
 from .needs import TABLE_PATTERN
 
-WHO_MIGRATES = (
-    "a Job or another process must run the migrations, without waiting for this application"
-)
 _USE_A_COLUMN = "replace the options for migrations with #column=TABLE.COLUMN"
 
 

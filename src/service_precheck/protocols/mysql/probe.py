@@ -29,7 +29,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.sql import check_row
+from service_precheck.net.sql import check_row, expecting_migration
 from service_precheck.net.stream import Stream
 from service_precheck.probe_steps import aws
 from service_precheck.probe_steps.connections import connect, try_tls_files
@@ -253,6 +253,7 @@ def _check_schema(target: Target, session: MySqlSession, attempt: Attempt) -> It
         yield "returns a row for the query"
 
 
+@expecting_migration()
 def _check_query(server: Client, query: str, limit: float) -> None:
     started = clock.monotonic()
     try:

@@ -7,6 +7,7 @@ Each `check_` function returns a description for the verdict, or raises NotReady
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net.sql import expecting_migration
 from service_precheck.targets.options.schema import split_column
 
 from . import errors
@@ -21,12 +22,14 @@ _READ_ONLY_SESSION = 1792
 _AFTER_GRANTS = (_UNKNOWN_COLUMN, _JOIN_VIEW_NEEDS_COLUMNS, _READ_ONLY_SESSION)
 
 
+@expecting_migration()
 def check_table(session: MySqlSession, table: str) -> str:
     """Check that the user may read a table."""
     session.select(f"SELECT 1 FROM {_quoted(table)} LIMIT 1", table)
     return f"has the table {printable(table)}"
 
 
+@expecting_migration()
 def check_column(session: MySqlSession, text: str) -> str:
     """Check that the user may read TABLE.COLUMN, without reading a value."""
     table, column = split_column(text)

@@ -24,7 +24,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.sql import check_row
+from service_precheck.net.sql import check_row, expecting_migration
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probe_steps import aws, connections
@@ -190,6 +190,7 @@ def _check_schema(target: Target, session: PostgresSession, attempt: Attempt) ->
         yield schema.check_create(session)
 
 
+@expecting_migration()
 def _check_query(spec: Spec, server: Client, set_path: str, attempt: Attempt) -> None:
     left = attempt.deadline - clock.monotonic()
     try:

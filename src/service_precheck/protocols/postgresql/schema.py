@@ -11,7 +11,7 @@ from typing import NamedTuple
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
-from service_precheck.net.sql import is_true
+from service_precheck.net.sql import expecting_migration, is_true
 from service_precheck.targets.options.schema import split_column
 
 from .quoting import EQUALS, identifier, literal, stored_name
@@ -62,6 +62,7 @@ def check_extension(session: PostgresSession, extension: str) -> str:
     raise blocked(Cause.MISSING_OBJECT, f"{session.peer} offers no extension {shown}", hint)
 
 
+@expecting_migration()
 def check_table(session: PostgresSession, table: str) -> str:
     """Check a table's entry in the catalog. Then run a read of it that returns no rows."""
     relation = _find(
@@ -92,6 +93,7 @@ def check_table(session: PostgresSession, table: str) -> str:
     return f"has the table {shown}"
 
 
+@expecting_migration()
 def check_column(session: PostgresSession, text: str) -> str:
     """Check that the user may read TABLE.COLUMN, even while a later migration locks the table."""
     table, column = split_column(text)

@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.net.failures import unproven
-from service_precheck.net.sql import check_row
+from service_precheck.net.sql import check_row, expecting_migration
 
 from .errors import explain
 
@@ -101,6 +101,7 @@ async def _check_async(engine: sa.Engine, tables: list[str], query: str) -> None
         await connection.run_sync(_check, tables, query)
 
 
+@expecting_migration()
 def _check(connection: sa.Connection, tables: list[str], query: str) -> None:
     """Run the ping and the checks. SQLAlchemy rolls back when the connection closes."""
     assert connection.connection.dbapi_connection is not None

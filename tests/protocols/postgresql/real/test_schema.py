@@ -93,6 +93,12 @@ def test_column(server: PostgreSQL, url: str, ask: Ask) -> None:
     assert ask(f"{url}#column=t.note").cause == "missing-object"
 
 
+@pytest.mark.parametrize("option", ["table=t", "column=t.a", "query=SELECT 0", "query=TABLE t"])
+def test_the_hint_for_a_missing_object(url: str, ask: Ask, option: str) -> None:
+    """People use these options to wait for a migration."""
+    assert "must run the migrations" in ask(f"{url}#{option}").hint
+
+
 def test_things_that_no_grant_provides(url: str, ask: Ask) -> None:
     """The message tells a missing package and a missing schema from a missing privilege."""
     assert "offers no extension" in ask(f"{url}#extension=unheard_of").seen
