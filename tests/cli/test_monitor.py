@@ -161,8 +161,8 @@ def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> N
         (
             (),
             (
-                "there is no target in the command line; write precheck monitor TARGET..., "
-                "or set PRECHECK_TARGETS"
+                "there is no target in the command line; write precheck monitor auto#login for "
+                "the servers in the environment variables, or name other targets"
             ),
         ),
         (("--port=x", "db:1"), "--port: 'x' is not a whole number"),

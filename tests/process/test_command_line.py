@@ -274,6 +274,7 @@ def test_no_targets_at_all(tmp_path: Path) -> None:
     looked for targets."""
     done = run()
     assert (done.status, "there is no target in the command line" in done.stderr) == (2, True)
+    assert "auto#login -- COMMAND" in run("--", "my-app").stderr
     empty = tmp_path / "targets"
     empty.write_text("# nothing yet\n\n")
     done = run("--from", str(empty), "--from", "-", env={"PRECHECK_TARGETS": " "})

@@ -74,7 +74,7 @@ def read_request(
         errors += error.errors
     may_be_empty = annotations or parsed.options.get("allow-empty")
     if not (texts or errors or may_be_empty):
-        errors.append(_no_targets(program, parsed, environment))
+        errors.append(_no_targets(program, parsed, environment, probed=probed))
     errors = foreign_exec(parsed.operands) or errors or misplaced_commands(parsed.operands)
     may_be_foreign = not annotations and (errors or starts_with_tool(parsed.operands))
     if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
@@ -101,15 +101,23 @@ def _suggest(
     return suggestions.suggest(words) or suggestions.suggest_for_variables(environment)
 
 
-def _no_targets(program: str, parsed: Arguments, environment: Mapping[str, str]) -> InvalidInput:
+def _no_targets(
+    program: str, parsed: Arguments, environment: Mapping[str, str], *, probed: bool
+) -> InvalidInput:
     sources = ["the command line", *map(_source_name, parsed.options["from"])]
     if TARGETS_VARIABLE in environment:
         sources.append(TARGETS_VARIABLE)
-    alternative = f"set {TARGETS_VARIABLE}"
-    if parsed.is_gate:
-        alternative = "add --allow-empty. --help shows examples"
     problem = f"there is no target in {' or '.join(sources)}"
-    return InvalidInput(problem, f"write {program} TARGET..., or {alternative}")
+    if not (probed or parsed.is_gate):
+        return InvalidInput(problem, f"write {program} TARGET..., or set {TARGETS_VARIABLE}")
+    command = " -- COMMAND" if parsed.command else ""
+    advice = (
+        f"write {program} auto#login{command} for the servers in the environment variables, "
+        "or name other targets; --help shows examples"
+    )
+    if parsed.is_gate and len(sources) > 1:
+        advice += ". If the list may be empty, add --allow-empty"
+    return InvalidInput(problem, advice)
 
 
 def _source_name(path: str) -> str:
