@@ -216,6 +216,14 @@ def test_after_tls(authority: Authority) -> None:
     assert fields(done.stdout) == fields(run(command=["cat", "/proc/self/status"]).stdout)
 
 
+def test_a_shell_command_in_one_argument() -> None:
+    """The gate starts no shell, so the message shows how to start one."""
+    done = run("-q", "localhost", "--", "echo secret99 && echo b")
+    assert done.status == 127
+    assert "-- sh -c 'COMMAND'" in done.stderr
+    assert "secret99" not in done.stderr
+
+
 def test_an_assignment_before_the_command() -> None:
     """Only a shell understands `NAME=VALUE COMMAND`. The message shows the name, but not the
     value."""
