@@ -101,6 +101,7 @@ mysql://a#cluster=main                  use one of
 cassandra://db#keyspace=shop            cassandra://HOST/
 postgresql://db#sslmode=disable         #tls=prefer|require|off
 redis://cache#role=master               primary
+mysql://a@db/x#migration-tool=knex      #column=TABLE.COLUMN or #query=SQL
 """
 
 

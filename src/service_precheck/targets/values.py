@@ -137,10 +137,12 @@ def _positive_duration(text: str) -> float:
     return duration
 
 
-def choice(*values: str) -> ValueKind[str]:
-    """Return the kind that allows only these words."""
+def choice(*values: str, otherwise: str = "") -> ValueKind[str]:
+    """Return the kind that allows only these words. `otherwise` is advice if none of them fits."""
     *others, last = values
     advice = f"use {', '.join(others)} or {last}" if others else f"use {last}"
+    if otherwise:
+        advice += f"; {otherwise}"
 
     def read(text: str) -> str:
         if text not in values:

@@ -134,7 +134,11 @@ def _read_table(text: str) -> str:
 
 MIGRATION_TOOL = Option(
     "migration-tool",
-    choice(*BY_NAME),
+    choice(
+        *BY_NAME,
+        otherwise="for another tool, replace the options for migrations with #column=TABLE.COLUMN "
+        "or #query=SQL",
+    ),
     "the migration tool; you may omit it if the files in #migration-dir= show it",
     "",
 )
