@@ -101,6 +101,10 @@ mysql://a#cluster=main                  use one of
 cassandra://db#keyspace=shop            cassandra://HOST/
 postgresql://db#sslmode=disable         #tls=prefer|require|off
 redis://cache#role=master               primary
+postgresql://db#writable                #role=primary?
+mysql://db#read-only                    #role=replica?
+mongodb://db#readonly                   #role=secondary?
+auto#primary                            env(NAME)#role=primary
 mysql://a@db/x#migration-tool=knex      #column=TABLE.COLUMN or #query=SQL
 """
 

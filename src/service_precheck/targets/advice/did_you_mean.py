@@ -109,6 +109,12 @@ _SYNONYMS = {
     "user": "clientid username",
     "voters": "quorum",
 }
+# The values of `#role=`, and the flags that people write for them, without hyphens.
+_ROLES = {
+    "primary": "leader master primary readwrite rw writable write writeable writer",
+    "replica": "reader readonly replica ro secondary slave standby",
+    "secondary": "reader readonly replica ro secondary slave standby",
+}
 _IN_PATH = ("database", "db", "dbname", "keyspace", "namespace", "vhost")
 
 
@@ -270,6 +276,11 @@ def _option_advice(name: str, table: Mapping[str, AnyOption], scheme: Scheme | N
     for known in names:
         if known in table:
             return _did_you_mean(table[known])
+    for role, words in _ROLES.items():
+        if name.replace("-", "") in words.split():
+            names = ["role"]
+            if "role" in table and role in table["role"].kind.shape.split("|"):
+                return f"did you mean #role={role}?"
     if advice := _belongs_elsewhere(names, scheme):
         return advice
     similar = closest(name, table, 0.75)
