@@ -254,6 +254,14 @@ def test_a_key_needs_the_login() -> None:
         nodes("REDIS_HOST=a | REDIS_URL=redis://b | REDIS_PASSWORD=pw", "env(REDIS_HOST)#key=warm")
 
 
+@pytest.mark.parametrize("name", ["DB_PASSWORD", "DB_NAME", "DB_USER", "DB_PORT"])
+def test_a_partner_in_place_of_the_address(name: str) -> None:
+    """The message shows the target to write, with the user's options."""
+    with pytest.raises(UsageError, match="DB_HOST has the address") as caught:
+        nodes(f"DB_READ_HOST=copy | {PG}", f"env({name})#table=orders")
+    assert str(caught.value).endswith("write 'env(DB_HOST)#table=orders'")
+
+
 def test_a_variable_in_a_longer_target() -> None:
     """Only a whole `env(NAME)` means the connection."""
     found = nodes(PG, "dns://env(DB_HOST)", "env(DB_HOST):env(DB_PORT)", "mysql://env(DB_HOST)")

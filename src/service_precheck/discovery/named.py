@@ -15,7 +15,7 @@ from service_precheck.connections.text import Text
 from service_precheck.core.errors import UsageError
 
 from .keys import Key, key_named
-from .logins import Server, with_tls
+from .logins import Server, server_in, with_tls
 from .mentions import Mentions
 from .partners import LOGIN_RULES
 from .servers import ServerIndex
@@ -44,6 +44,20 @@ def server_named(
         if not any(map(_is_endpoint, addresses)):
             return server_with_doubt(Mentions(index, environment), key, is_named=True)
     return None
+
+
+def address_for(values: Mapping[str, str], partner: str) -> str:
+    """Return the variable with the address that a partner such as `DB_NAME` completes, or ""."""
+    if key_named(partner).is_address or "://" in values[partner]:
+        return ""
+    index = ServerIndex(Settings(values))
+    # `DB_HOST` comes before `DB_READ_HOST`, which only borrows its partners.
+    for name in sorted(filter(index.readable, index.settings.values), key=len):
+        with suppress(Skip, UsageError):
+            connections = server_in(index, key_named(name), {}).connections
+            if name != partner and any(partner in found.sources.names for found in connections):
+                return name
+    return ""
 
 
 def _is_further_database(settings: Settings, key: Key) -> bool:

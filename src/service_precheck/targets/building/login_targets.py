@@ -26,10 +26,10 @@ from service_precheck.catalogue.lookup import scheme_over_tls, service_named
 from service_precheck.catalogue.rows import KnownService
 from service_precheck.connections.connection import Connection, Failover, Remedy, Unsupported, doubt
 from service_precheck.connections.demands import Demands, Tls
-from service_precheck.core.errors import UsageError
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
 from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.discovery.logins import Server, has_login, with_tls_doubt
-from service_precheck.discovery.named import server_named
+from service_precheck.discovery.named import address_for, server_named
 from service_precheck.discovery.search import connection_to
 from service_precheck.discovery.servers import USUAL_DATABASES
 from service_precheck.discovery.settings import shown
@@ -132,6 +132,7 @@ def for_variable(
         return None
     server = server_named(variables.values, name, environment)
     if server is None:
+        _reject_partner(name, variables)
         return None
     # An option such as `#galera` chooses among the services that may be there.
     fitting = [found for found in server.connections if _takes(server, found, options, variables)]
@@ -144,6 +145,16 @@ def for_variable(
         return for_server(server, options, variables, validate)
     except UsageError as error:
         raise without_corrected_address(error) from None
+
+
+def _reject_partner(name: str, variables: Variables) -> None:
+    """Reject `env(DB_NAME)` beside `DB_HOST`. The gate would look up the value as a host."""
+    if address := shown(address_for(variables.values, name)):
+        problem = f"{name} is only a part of a connection, and {address} has the address"
+        target = f"env({address})"
+        raise UsageError(
+            InvalidInput(problem, f"write {target}", kind=ErrorKind.OWN_TEXT, corrected=target)
+        )
 
 
 def _takes(
