@@ -262,6 +262,21 @@ def test_a_partner_in_place_of_the_address(name: str) -> None:
     assert str(caught.value).endswith("write 'env(DB_HOST)#table=orders'")
 
 
+@pytest.mark.parametrize(
+    ("address", "advice"),
+    [
+        ("env(DB_HOST):env(DB_PORT)", "write 'env(DB_HOST)#table=orders'"),
+        ("tcp://env(DB_HOST):5432", "write 'env(DB_HOST)#table=orders'"),
+        ("env(DB_HOST):6432", "postgresql://"),
+    ],
+)
+def test_a_port_with_the_option_of_a_login(address: str, advice: str) -> None:
+    """The message shows the whole variable only if that leads to the same port."""
+    with pytest.raises(UsageError) as caught:
+        nodes(PG, f"{address}#table=orders")
+    assert str(caught.value).endswith(advice)
+
+
 def test_a_variable_in_a_longer_target() -> None:
     """Only a whole `env(NAME)` means the connection."""
     found = nodes(PG, "dns://env(DB_HOST)", "env(DB_HOST):env(DB_PORT)", "mysql://env(DB_HOST)")

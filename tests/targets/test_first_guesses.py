@@ -101,6 +101,7 @@ mysql://a#cluster=main                  use one of
 cassandra://db#keyspace=shop            cassandra://HOST/
 postgresql://db#sslmode=disable         #tls=prefer|require|off
 redis://cache#role=master               primary
+db:5432#table=orders                    mysql:// or postgresql://
 postgresql://db#writable                #role=primary?
 mysql://db#read-only                    #role=replica?
 mongodb://db#readonly                   #role=secondary?

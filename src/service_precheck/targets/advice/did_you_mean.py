@@ -297,8 +297,9 @@ def _did_you_mean(option: AnyOption) -> str:
     return f"did you mean #{option.name}={option.kind.shape}?"
 
 
-def _is_in_any_scheme(name: str) -> bool:
-    return any(scheme and scheme.option(name) for scheme in map(schemes.built_in, schemes.BUILT_IN))
+def _schemes_with(option: str) -> list[str]:
+    built_in = filter(None, map(schemes.built_in, schemes.BUILT_IN))
+    return [f"{scheme.name}://" for scheme in built_in if scheme.option(option)]
 
 
 def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
@@ -308,7 +309,7 @@ def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
             if option.name in names:
                 return f"write #{option.name} after each target in the group"
         return ""
-    if scheme.name == AUTO and _is_in_any_scheme(names[0]):
+    if scheme.name == AUTO and _schemes_with(names[0]):
         return (
             "add a target for one server, and move the option there, as in env(NAME)#role=primary"
         )
@@ -321,4 +322,6 @@ def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
     secure = schemes.built_in("tls" if scheme.name in ("dns", "tcp") else f"{scheme.name}s")
     if secure and ("tls" in names or any(map(secure.option, names))):
         return f"use {secure.name}:// for TLS, or remove the option"
+    if scheme.name in ("dns", "tcp") and (others := _schemes_with(names[0])):
+        return f"use a scheme that has #{names[0]}, such as {' or '.join(others[:2])}"
     return ""

@@ -6,9 +6,11 @@ from functools import partial
 
 from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import UsageError, invalid, labelled
-from service_precheck.targets.groups import Group, GroupKind, Node, map_leaves
+from service_precheck.targets.groups import Group, GroupKind, Node, leaves, map_leaves
 from service_precheck.targets.target import ON_TIMEOUT, Target
+from service_precheck.targets.templates.phrases import read_address
 from service_precheck.targets.templates.template import (
+    REFERENCE,
     GroupTemplate,
     Phrase,
     Place,
@@ -98,11 +100,28 @@ class Builder:
         """Return the target that replaces one with an unusable value, or raise its errors."""
         from . import own_errors, unusable  # noqa: PLC0415 valid targets do not need them
 
+        self._reject_needless_port(template, rejection)
         own_errors.reject_if_typed(template, rejection, self.variables)
         options = unusable.kept_options(template, self.variables) if self.allows_skipping else ()
         if not self.allows_skipping or not (may_skip or (ON_TIMEOUT.name, "start") in options):
             raise rejection from None
         return unusable.target_for(template, rejection, options, self.variables)
+
+    def _reject_needless_port(self, template: TargetTemplate, rejection: UsageError) -> None:
+        """Propose `env(HOST)#table=a` for `env(HOST):80#table=a`, if it leads to the same port."""
+        host, colon, _ = template.address.written.removeprefix("tcp://").partition(":")
+        if not (colon and REFERENCE.fullmatch(host) and rejection.errors[0].option):
+            return
+        try:
+            port_check = self.build(template._replace(options=()))
+            whole = self.build(template._replace(address=read_address(host)))
+        except UsageError:
+            return
+        if any(target.hosts == next(leaves(port_check)).hosts for target in leaves(whole)):
+            error = rejection.errors[0]
+            problem = f"HOST:PORT checks only the port, so it has no option #{error.option}"
+            correction = f"write {host} with the same options"
+            raise UsageError(error._replace(problem=problem, correction=correction, corrected=host))
 
     def _group(self, template: GroupTemplate, *, negated: bool, may_skip: bool) -> Group:
         kind = template.kind
