@@ -77,6 +77,7 @@ LOGINS = {
     f"{PG} | DB_SSL=false | DB_SSL_CA=/ca | DB_SSL_CIPHER=x": SHOP,
     f"{PG} | DB_SSLMODE=verify-full | DB_SSL_VERIFY=false": f"{SHOP}#tls=require",
     f"{PG} | DB_ENCRYPTION_KEY=x | DB_ACCESS_LOG=1 | DBT_SSL=1 | DB_A_HOST=a | DB_A_SSL=1": SHOP,
+    f"DB_URL=db:3306/shop?tls=true | {LOGIN}": "mysql://app:pw@db:3306/shop#tls=require",
     f"DB_READ_HOST=db | {PG} | DB_SSL=true": f"{SHOP}#tls=require",
     f"DB_URL={SHOP}?sslmode=verify-full | DB_SSL=false": f"{SHOP}#tls=require",
     f"DB_URL={SHOP}?sslmode=verify-full&sslrootcert=/own | DB_SSL_CA=/other":
