@@ -134,7 +134,7 @@ DOUBTS = {
     f"DB_URL={SHOP}?sslcrl=/a": ("?sslcrl=", "postgresql://db:5432/DATABASE#user=NAME"),
     f"DB_URL={SHOP}?ssl_ciphers=x": ("?ssl_ciphers=", ""),
     f"X={DOTNET};SSL Mode=VerifyFull": ("the TLS setting X", "env(X)#tls=require "),
-    f"X={DOTNET};Ssl=true": ("security setting in part 5", ""),
+    "STORE=mongo://app:pw@db/shop": ("start with mongo://", "mongodb://db:27017#user="),
     "DB_URL=mongodb://${USER}:${PASSWORD}@db": ("placeholder", ""),
     "DB_URL=postgres://app:pw@db | DB_NAME=${TENANT}": ("the database is", "env(DB_URL)#database="),
     'PGHOST=db | PGUSER=app | PGPASSWORD="pw"': ("in quotes", ""),

@@ -144,6 +144,13 @@ def _for_string(text: str, addresses: list[Address], environment: Mapping[str, s
     own = _at(connection.hosts, addresses)
     if is_general or not _can_log_in_at(own[0]):
         return _without_reader(own, connection.user, connection.password)
+    service = own[0].service
+    if service and service.probe and kind.scheme in (*service.nicknames, *service.products):
+        # Some library reads `rabbit://`, but the gate does not know by which rules.
+        unknown = doubt(f"the gate does not know the URLs that start with {kind.scheme}://")
+        return _without_reader(own, connection.user, connection.password)._replace(
+            unsupported=(unknown,)
+        )
     return connection
 
 
