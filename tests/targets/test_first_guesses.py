@@ -101,6 +101,8 @@ mysql://a#cluster=main                  use one of
 cassandra://db#keyspace=shop            cassandra://HOST/
 postgresql://db#sslmode=disable         #tls=prefer|require|off
 redis://cache#role=master               primary
+redis://db:tcp://10.96.0.7:6379         the port's number
+db:tcp://10.96.0.7:6379                 the port's number
 db:5432#table=orders                    mysql:// or postgresql://
 postgresql://db#writable                #role=primary?
 mysql://db#read-only                    #role=replica?

@@ -115,6 +115,13 @@ _ROLES = {
     "replica": "reader readonly replica ro secondary slave standby",
     "secondary": "reader readonly replica ro secondary slave standby",
 }
+# Kubernetes turns `db:$(DB_PORT)` into such a text before the gate starts.
+_LINK_AS_PORT = r":tcp://[\da-f.:\[\]]+:\d"
+_SERVICE_LINK = InvalidInput(
+    "the port is a URL, which Kubernetes puts into a variable such as DB_PORT for each Service",
+    "write the port's number, or set that variable in the container's env",
+    part=":tcp://",
+)
 _IN_PATH = ("database", "db", "dbname", "keyspace", "namespace", "vhost")
 
 
@@ -131,6 +138,8 @@ def with_advice(
     errors: tuple[InvalidInput, ...], address: str, scheme: Scheme | None
 ) -> Iterable[InvalidInput]:
     """Return better errors for an invalid address. `scheme` is None if it does not name one."""
+    if re.search(_LINK_AS_PORT, address):
+        return [_SERVICE_LINK]
     if kind_of(address).format is Format.BARE:
         if guess := _without_scheme(address):
             return [guess]
@@ -199,6 +208,8 @@ def unknown_scheme(address: str) -> InvalidInput:
     start, _, rest = address.partition("://")
     if start and (problem := _habit(start)):
         return problem
+    if re.search(_LINK_AS_PORT, address):
+        return _SERVICE_LINK
     name = start.lower().removeprefix("jdbc:")
     is_shown = start in mask(address)
     message = f"there is no scheme {start!r}" if is_shown else "there is no such scheme"
