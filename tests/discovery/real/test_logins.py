@@ -67,6 +67,16 @@ def test_postgresql(tmp_path: Path) -> None:
         assert cause(variables | {"POSTGRES_PASSWORD_FILE": f"{tmp_path}/password"}) is None
 
 
+def test_a_string_of_dotnet_for_either_database() -> None:
+    """The gate logs in to the kind of database that is there."""
+    text = "Host=127.0.0.1;Port={};Username=app;Password=tulip7;Database={}"
+    with PostgreSQL() as postgresql, MariaDB() as mariadb:
+        postgresql.sql("CREATE USER app PASSWORD 'tulip7'")
+        mariadb.sql("CREATE USER app IDENTIFIED BY 'tulip7'")
+        for port, database in ((postgresql.port, "postgres"), (mariadb.port, "information_schema")):
+            assert cause({"ConnectionStrings__Shop": text.format(port, database)}) is None
+
+
 def test_a_password_with_a_line_break() -> None:
     """`echo | base64` causes it, and nobody sees it in the Secret."""
     with PostgreSQL() as server:

@@ -26,6 +26,7 @@ from harness.protocols.mysql.mariadb import MariaDB
 from harness.protocols.mysql.mysql import MySQL
 from harness.protocols.postgresql.server import PostgreSQL
 from harness.protocols.redis.server import Redis, Sentinel
+from harness.protocols.temporal.server import Temporal
 from harness.protocols.zookeeper.server import Ensemble, ZooKeeper
 from harness.tls import Authority, Certificate
 from harness.webservers import Nginx
@@ -54,6 +55,13 @@ def test_postgresql(rule: str, authority: Authority) -> None:
         assert_ready("DB_URL", f"postgres://shopper:pw@{server.address}/x?sslmode=verify-full")
         assert_ready("DB_HOST", server.address)
         assert "shopper" not in server.log
+
+
+def test_temporal() -> None:
+    """The frontend's health service answers."""
+    with Temporal() as server:
+        server.wait_serving()
+        assert "SERVING" in ask_auto(TEMPORAL_ADDRESS=server.address).seen
 
 
 def test_postgresql_that_accepts_no_connections() -> None:
