@@ -22,6 +22,7 @@ from tests.discovery.examples import (
     variables,
 )
 
+DOTNET = "Host=db;Username=app;Password=pw;Database=shop"
 # fmt: off
 LOGINS = {
     # Endings, in any spelling
@@ -54,6 +55,12 @@ LOGINS = {
     "CLICKHOUSE_URL=http://olap:8123/shop | CLICKHOUSE_USER=app | CLICKHOUSE_PASSWORD=pw":
         "clickhouse://app:pw@olap:8123/shop",
     "NATS_URL=nats://app:pw@bus": "nats://app:pw@bus:4222/",
+    # A string that the drivers of .NET for both PostgreSQL and MySQL accept
+    f"ConnectionStrings__Shop={DOTNET}": f"{SHOP} mysql://app:pw@db:3306/shop",
+    f"ConnectionStrings__Postgres={DOTNET}": SHOP,
+    f"X={DOTNET};Port=7": "postgresql://app:pw@db:7/shop mysql://app:pw@db:7/shop",
+    f"X={DOTNET} | PGSSLMODE=verify-full":
+        f"{SHOP}#tls=require mysql://app:pw@db:3306/shop#tls=require",
     # Roles
     f"DB_READ_HOST=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
     f"DB_HOST_REPLICA_2=copy | {PG}": "postgresql://app:pw@copy:5432/shop",
@@ -80,6 +87,7 @@ LOGINS = {
     f"{PG} | DB_SSL=false | DB_SSL_CA=/ca | DB_SSL_CIPHER=x": SHOP,
     f"{PG} | DB_SSLMODE=verify-full | DB_SSL_VERIFY=false": f"{SHOP}#tls=require",
     f"{PG} | DB_ENCRYPTION_KEY=x | DB_ACCESS_LOG=1 | DBT_SSL=1 | DB_A_HOST=a | DB_A_SSL=1": SHOP,
+    f"DB_URL=db:3306/shop?tls=true | {LOGIN}": "mysql://app:pw@db:3306/shop#tls=require",
     f"DB_READ_HOST=db | {PG} | DB_SSL=true": f"{SHOP}#tls=require",
     f"DB_URL={SHOP}?sslmode=verify-full | DB_SSL=false": f"{SHOP}#tls=require",
     f"DB_URL={SHOP}?sslmode=verify-full&sslrootcert=/own | DB_SSL_CA=/other":
@@ -135,6 +143,8 @@ DOUBTS = {
     f"{PG} | DB_SSL_VERIFY=true": ("the TLS setting DB_SSL_VERIFY", ""),
     f"DB_URL={SHOP}?sslcrl=/a": ("?sslcrl=", "postgresql://db:5432/DATABASE#user=NAME"),
     f"DB_URL={SHOP}?ssl_ciphers=x": ("?ssl_ciphers=", ""),
+    f"X={DOTNET};SSL Mode=VerifyFull": ("the TLS setting X", "env(X)#tls=require "),
+    "STORE=mongo://app:pw@db/shop": ("start with mongo://", "mongodb://db:27017#user="),
     "DB_URL=mongodb://${USER}:${PASSWORD}@db": ("placeholder", ""),
     "DB_URL=postgres://app:pw@db | DB_NAME=${TENANT}": ("the database is", "env(DB_URL)#database="),
     'PGHOST=db | PGUSER=app | PGPASSWORD="pw"': ("in quotes", ""),
@@ -253,6 +263,29 @@ def test_a_key_needs_the_login() -> None:
     """For Redis, this option does not name the key of a certificate."""
     with pytest.raises(UsageError, match="to log in, write"):
         nodes("REDIS_HOST=a | REDIS_URL=redis://b | REDIS_PASSWORD=pw", "env(REDIS_HOST)#key=warm")
+
+
+@pytest.mark.parametrize("name", ["DB_PASSWORD", "DB_NAME", "DB_USER", "DB_PORT"])
+def test_a_partner_in_place_of_the_address(name: str) -> None:
+    """The message shows the target to write, with the user's options."""
+    with pytest.raises(UsageError, match="DB_HOST has the address") as caught:
+        nodes(f"DB_READ_HOST=copy | {PG}", f"env({name})#table=orders")
+    assert str(caught.value).endswith("write 'env(DB_HOST)#table=orders'")
+
+
+@pytest.mark.parametrize(
+    ("address", "advice"),
+    [
+        ("env(DB_HOST):env(DB_PORT)", "write 'env(DB_HOST)#table=orders'"),
+        ("tcp://env(DB_HOST):5432", "write 'env(DB_HOST)#table=orders'"),
+        ("env(DB_HOST):6432", "postgresql://"),
+    ],
+)
+def test_a_port_with_the_option_of_a_login(address: str, advice: str) -> None:
+    """The message shows the whole variable only if that leads to the same port."""
+    with pytest.raises(UsageError) as caught:
+        nodes(PG, f"{address}#table=orders")
+    assert str(caught.value).endswith(advice)
 
 
 def test_a_variable_in_a_longer_target() -> None:

@@ -70,6 +70,7 @@ FOUND = {
     "DB_HOST=db | DB=mariadb": MYSQL,
     "DB_READ_HOST=db | DB_PORT=3306": MYSQL,
     "DB_HOST=shop-postgresql.prod.svc": "postgresql://shop-postgresql.prod.svc:5432/",
+    "STATE_DB_URL=db:3306/shop?a=b": MYSQL,
     "DB_HOST=db | DB_PORT=7777": "db:7777",
     "DB_HOST=db": f"any({POSTGRESQL}, {MYSQL})",
     "JOBS_HOST=kv | JOBS_PORT=6379": REDIS,
@@ -90,6 +91,9 @@ FOUND = {
     "ARGS=serve --db postgres://db quietly": POSTGRESQL,
     "CONFIG=cache:\n  url: redis://kv\nlog level": REDIS,
     "RABBITMQ_HOST=mq | RABBITMQ_SSL=true": "amqps://mq:5671/",
+    "TEMPORAL_ADDRESS=flow:7233": "temporal://flow:7233/",
+    "TEMPORAL_DB_HOST=db": f"any({POSTGRESQL}, {MYSQL})",
+    "DB_HOST=temporal-db": "any(postgresql://temporal-db:5432/, mysql://temporal-db:3306/)",
     # Names that only resemble those of secrets
     "TOKEN_STORE=redis://kv": REDIS,
     "ACCESS_TOKEN_REDIS_HOST=kv": REDIS,
@@ -116,6 +120,7 @@ NOT_FOUND = (
     "KAFKA_SCHEMA_REGISTRY_URL=http://registry:8081",
     "RABBITMQ_MANAGEMENT_URL=http://rabbitmq:15672",
     "RABBITMQ_VHOST=rabbitmq",
+    "TEMPORAL_UI_URL=http://temporal-ui:8080 | TEMPORAL_NAMESPACE=shop",
     "CACHE_DRIVER=redis | REDIS_IMAGE=redis:7 | POSTGRES_DB=postgres | REDIS_HOST=",
     "DB_BACKUP_TIME=03:30 | POSTGRES_VERSION=postgres:16",
     "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092",
@@ -223,6 +228,23 @@ def test_the_user_overrules_a_guess(target: str) -> None:
     """`#ignore=` or an explicit target drops one guess, and keeps the other."""
     found = discovered("REDIS_HOST=kv | PGHOST=db", target, "db:8080")
     assert (names(found), list(found.skipped)) == (POSTGRESQL, ["REDIS_HOST"])
+
+
+@pytest.mark.parametrize(
+    ("value", "reason"),
+    [
+        ("rabbit://app:tulip7@mq-0:5672,app:tulip7@mq-1:5672/shop", "credentials for each host"),
+        ("amqp://app:tulip7@mq-0,app:tulip7@mq-1", "credentials for each host"),
+        ("jdbc:postgresql://${DB_HOST:localhost}:5432/shop", "does not expand placeholders"),
+        ("redis://:tulip7@kv:${PORT}", "does not expand placeholders"),
+    ],
+)
+def test_the_reason_to_skip_a_url(value: str, reason: str) -> None:
+    """The gate explains why it skips the URL of a backing service, whatever its name is."""
+    found = discovered(f"TRANSPORT_URL={value}")
+    assert not found.targets
+    assert reason in str(found.skipped["TRANSPORT_URL"])
+    assert "tulip7" not in repr(found)
 
 
 def test_the_number_of_targets_is_bounded() -> None:

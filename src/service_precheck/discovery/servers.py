@@ -10,8 +10,18 @@ from service_precheck.net.addresses import read_port
 
 from . import tls
 from .keys import DRIVER_ENDINGS, Key, Meaning, key_named
+from .placeholders import has_reference
 from .settings import Settings
-from .values import DATABASE_FILES, Address, Place, Skip, Unneeded, addresses_in
+from .values import (
+    DATABASE_FILES,
+    UNEXPANDED,
+    Address,
+    Place,
+    Skip,
+    Unneeded,
+    addresses_in,
+    has_backing_scheme,
+)
 from .words import CATEGORIES, backing_service_in, products_in
 
 MAX_VALUE_LENGTH = 16_384
@@ -67,13 +77,15 @@ def servers_for_auto(index: ServerIndex, name: str) -> list[Address]:
         # Object stores are often far away, and few applications need them to start.
         found = [address for address in index.addresses(key) if address.service is not S3]
     except Skip:
-        if is_expected:
+        if is_expected or has_backing_scheme(settings.values[name]):
             raise
         return []
     if found and key.is_no_destination:
         raise Unneeded("its name shows that the application does not connect to it")
     if found and _is_switched_off(settings, key):
         raise Unneeded("another setting switches it off")
+    if is_expected and not found and has_reference(settings.values[name]):
+        raise Skip(UNEXPANDED)
     if is_expected and not found and settings.values[name]:
         raise Skip("it is not the address of a database, cache, queue or search server")
     return found
@@ -134,7 +146,8 @@ def _complete(settings: Settings, key: Key, address: Address) -> list[Address]:
     if address.port:
         return [address] if address.is_database or (key.is_address and key.category) else []
     if address.is_database:
-        return assuming(address, *USUAL_DATABASES, _SQL_SERVER)
+        others = (_SQL_SERVER,) if address.may_be_sql_server else ()
+        return assuming(address, *USUAL_DATABASES, *others)
     if key.category is Category.DATABASE and key.meaning is not Meaning.URL:
         return assuming(address, *USUAL_DATABASES)
     if key.category:
@@ -147,6 +160,8 @@ def _with_port(settings: Settings, key: Key, address: Address) -> Address:
     for name, text in _partners(settings, key, "port", "portnumber", "hostport").items():
         if port := read_port(text):
             return address._replace(port=port, partners=(name,))
+        if has_reference(text):
+            raise Skip("its port is a placeholder, and the gate does not expand placeholders")
         raise Skip("the setting for its port is not a port number")
     return address
 

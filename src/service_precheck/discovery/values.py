@@ -13,7 +13,7 @@ from service_precheck.catalogue.rows import KnownService
 from service_precheck.connections import reader
 from service_precheck.connections.connection import Connection
 from service_precheck.connections.demands import Tls
-from service_precheck.connections.formats.credentials import is_cut_password
+from service_precheck.connections.formats.credentials import FOR_EACH_HOST, is_cut_password
 from service_precheck.connections.hosts import read_host
 from service_precheck.connections.kinds import Format, kind_of
 from service_precheck.connections.text import Text
@@ -21,11 +21,13 @@ from service_precheck.core.errors import UsageError
 from service_precheck.core.secret_names import password_start
 from service_precheck.net.addresses import is_address, is_name, one_spelling
 
+from .placeholders import has_reference
 from .words import products_in
 
 # A longer list of hosts is cut.
 MAX_ALTERNATIVES = 10
 UNREADABLE = "it is not an address that the gate can read"
+UNEXPANDED = "it has a placeholder, and the gate does not expand placeholders"
 _SOCKET = "it names a Unix socket"
 # These schemes do not show the protocol.
 _TLS_TRANSPORTS = ("tls", "ssl", "sasl_ssl")
@@ -62,6 +64,7 @@ class Address(NamedTuple):
     """One host in a value. `port` and `service` are None if the value does not show them.
 
     is_database: True if the form of the value is that of a database's connection string.
+    may_be_sql_server: False if the value has a keyword that SQL Server's driver rejects.
     has_path: True if an HTTP URL has a path.
     is_assumed: True if the service is only one of several that the host may run.
     is_srv: True if the host is the name of MongoDB's SRV record.
@@ -73,6 +76,7 @@ class Address(NamedTuple):
     port: int | None = None
     service: KnownService | None = None
     is_database: bool = False
+    may_be_sql_server: bool = True
     is_http: bool = False
     has_path: bool = False
     uses_tls: bool = False
@@ -163,6 +167,11 @@ def _in_url(text: str) -> list[Address]:
     return _in_string(url) if may_be_server else []
 
 
+def has_backing_scheme(value: str) -> bool:
+    """Return True if a value starts like the URL of a backing service."""
+    return _service(kind_of(value).scheme) is not None
+
+
 def _service(scheme: str) -> KnownService | None:
     return next((known for known in products_in(scheme) if known.category.is_backing_service), None)
 
@@ -171,10 +180,13 @@ def _in_string(text: str) -> list[Address]:
     """Return the addresses in one URL or connection string, even if it has unsupported settings."""
     try:
         connection = reader.read(Text(text), {})
+        readings = reader.readings_of(Text(text), {})
     except UsageError:
-        raise Skip(UNREADABLE) from None
+        raise _unreadable(text) from None
     if connection.socket:
         raise Skip(_SOCKET)
+    if any(setting.error == FOR_EACH_HOST for setting in connection.unsupported):
+        raise Skip("it seems to have credentials for each host; name the hosts as targets")
     if not connection.hosts or _may_have_later_hosts(connection):
         raise Skip(UNREADABLE)
     scheme = connection.scheme
@@ -187,6 +199,7 @@ def _in_string(text: str) -> list[Address]:
             port or (None if scheme in _TRANSPORTS else default_port(scheme)),
             service,
             is_database=bool(connection.database),
+            may_be_sql_server=not readings,
             is_http=scheme in _WEB,
             has_path=connection.path.strip("/") != "" or bool(connection.query),
             uses_tls=demands_tls or scheme in (*_TLS_TRANSPORTS, *tls_schemes()),
@@ -209,11 +222,14 @@ def _may_have_later_hosts(connection: Connection) -> bool:
 
 
 def _in_list(value: str) -> list[Address]:
-    """Return the addresses in `a:1,b:2`, in a JSON list, or in `a:1/path`."""
+    """Return the addresses in `a:1,b:2`, in a JSON list, or in `a:1/path?query`."""
     if value.startswith("/"):
         raise Skip(_SOCKET)
     if value.startswith(('["', "['")):
         value = re.sub("[\"']", "", value[1:-1])
+    if "@" not in value:
+        # The parameters in `db:3306/shop?a=b` name no host.
+        value = value.partition("?")[0]
     # The options of StackExchange.Redis follow its hosts.
     parts = list(takewhile(lambda part: "=" not in part, map(str.strip, re.split("[,;]", value))))
     if any("@" in part for part in parts):
@@ -234,8 +250,12 @@ def _host_and_port(text: str) -> tuple[str, int | None]:
     try:
         host, port = read_host(text)
     except UsageError:
-        raise Skip(UNREADABLE) from None
+        raise _unreadable(text) from None
     return _checked(host), port
+
+
+def _unreadable(text: str) -> Skip:
+    return Skip(UNEXPANDED if has_reference(text) else UNREADABLE)
 
 
 def _checked(host: str) -> str:

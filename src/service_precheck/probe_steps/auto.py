@@ -23,8 +23,7 @@ MAX_NOTES = 100
 # An error lists at most this many skipped settings.
 MAX_LISTED_SETTINGS = 3
 NOTHING_FOUND = (
-    "found no database, cache, queue or search server to check; name the servers as targets, or "
-    "add their file with auto#file=PATH"
+    "found no database, cache, queue or search server to check; name the servers as targets"
 )
 
 
@@ -99,7 +98,8 @@ def expand(
     del notes[MAX_NOTES:]
     members = [node for node in root.members if not is_auto(node)]
     if not (found.targets or members):
-        notes.append(NOTHING_FOUND)
+        advice = "" if merged(root.members)[FILE] else ", or add their file with auto#file=PATH"
+        notes.append(NOTHING_FOUND + advice)
     members += found.targets
     return root.replace(need=len(members), members=tuple(members), notes=tuple(notes))
 

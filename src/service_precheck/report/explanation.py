@@ -18,7 +18,7 @@ from service_precheck.net.dns.config import DNS_PORT, Config, Files
 from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
-from service_precheck.targets.auto import LOGIN
+from service_precheck.targets.auto import FILE, LOGIN
 from service_precheck.targets.building.auto_targets import Discovery, settings_behind
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
 from service_precheck.targets.options.dns import ABSOLUTE, SERVER, TYPE
@@ -69,7 +69,8 @@ def explained_auto(auto: Target, found: Discovery) -> Iterator[str]:
         yield from _lines("note", (note for target in leaves(node) for note in target.notes))
         yield from _withheld(next(leaves(node)))
     if not found.targets:
-        yield _line("found", "nothing; if the addresses are in a file, write auto#file=PATH")
+        advice = "" if auto[FILE] else "; if the addresses are in a file, write auto#file=PATH"
+        yield _line("found", f"nothing{advice}")
     for name, reason in found.skipped.items():
         yield _line("skipped", f"{name}: {reason}")
     if found.service_links:

@@ -13,7 +13,7 @@ from service_precheck.system.environment import HAS_UNIX_SOCKETS
 from .building.tree import Builder
 from .building.variables import Variables
 from .groups import Group, GroupKind, Node, leaves, map_leaves
-from .masking import for_display, redacted
+from .masking import redacted
 from .options.security import ECHO_ADDS_LINE_BREAK, UNIX_SOCKET
 from .target import MAX_TARGET_LENGTH, NAME, Given, Target
 from .templates.reader import read_template
@@ -24,6 +24,8 @@ MAX_ERRORS = 100
 TARGETS_VARIABLE = "PRECHECK_TARGETS"
 # Alone in the annotation, one of these words switches the gate off. The policy has the same list.
 OFF_WORDS = ("false", "disabled", "none", "off")
+# People mistake the annotation for a switch, and templates write some of these for a missing value.
+_SWITCH_WORDS = ("true", "yes", "on", "enable", "enabled", "1", "no", "disable", "0", "null", "nil")
 
 
 def parse(text: str) -> Node:
@@ -56,13 +58,15 @@ def parse_all(
     for text, place in texts:
         try:
             if in_annotation:
-                _reject_off_word(text)
+                _reject_switch(text)
             members.append(_read(text, builder))
             if in_annotation:
                 _reject_programs(members[-1])
             if probed:
                 check_files(members[-1])
         except UsageError as error:
+            from .quoting import for_display  # noqa: PLC0415 only for errors
+
             shown = text if len(text) <= MAX_TARGET_LENGTH else ""
             errors += (for_display(found, shown, place) for found in error.errors[:MAX_ERRORS])
             # The next texts may be the rest of an unclosed group, or even of a password in it.
@@ -86,12 +90,17 @@ def _read(argument: str, builder: Builder) -> Node:
     return node
 
 
-def _reject_off_word(text: str) -> None:
+def _reject_switch(text: str) -> None:
     """Raise UsageError, because the word would otherwise be a host that never exists."""
     if text.lower() in OFF_WORDS:
         problem = "this word switches the gate off only if it is the whole annotation"
         advice = f"remove it or all other lines; for a host with this name, write dns://{text}"
         raise invalid(problem, advice)
+    if text.lower() in _SWITCH_WORDS:
+        advice = "write auto#login to wait for the application's servers, or off to wait for none"
+        if text.isalpha():
+            advice += f"; for a host with this name, write dns://{text}"
+        raise invalid("the annotation takes targets, and this word is not one", advice)
 
 
 def _reject_programs(node: Node) -> None:

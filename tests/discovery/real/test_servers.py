@@ -26,6 +26,7 @@ from harness.protocols.mysql.mariadb import MariaDB
 from harness.protocols.mysql.mysql import MySQL
 from harness.protocols.postgresql.server import PostgreSQL
 from harness.protocols.redis.server import Redis, Sentinel
+from harness.protocols.temporal.server import Temporal
 from harness.protocols.zookeeper.server import Ensemble, ZooKeeper
 from harness.tls import Authority, Certificate
 from harness.webservers import Nginx
@@ -69,6 +70,13 @@ def test_postgresql_that_trusts_its_clients() -> None:
     """It refuses the user that the gate invents, but needs no password."""
     with PostgreSQL(hba=("local all postgres trust", "host all all all trust")) as server:
         assert not warns("PGHOST", server.address)
+
+
+def test_temporal() -> None:
+    """The frontend's health service answers."""
+    with Temporal() as server:
+        server.wait_serving()
+        assert "SERVING" in ask_auto(TEMPORAL_ADDRESS=server.address).seen
 
 
 def test_postgresql_that_accepts_no_connections() -> None:

@@ -109,6 +109,19 @@ _SYNONYMS = {
     "user": "clientid username",
     "voters": "quorum",
 }
+# The values of `#role=`, and the flags that people write for them, without hyphens.
+_ROLES = {
+    "primary": "leader master primary readwrite rw writable write writeable writer",
+    "replica": "reader readonly replica ro secondary slave standby",
+    "secondary": "reader readonly replica ro secondary slave standby",
+}
+# Kubernetes turns `db:$(DB_PORT)` into such a text before the gate starts.
+_LINK_AS_PORT = r":tcp://[\da-f.:\[\]]+:\d"
+_SERVICE_LINK = InvalidInput(
+    "the port is a URL, which Kubernetes puts into a variable such as DB_PORT for each Service",
+    "write the port's number, or set that variable in the container's env",
+    part=":tcp://",
+)
 _IN_PATH = ("database", "db", "dbname", "keyspace", "namespace", "vhost")
 
 
@@ -125,6 +138,8 @@ def with_advice(
     errors: tuple[InvalidInput, ...], address: str, scheme: Scheme | None
 ) -> Iterable[InvalidInput]:
     """Return better errors for an invalid address. `scheme` is None if it does not name one."""
+    if re.search(_LINK_AS_PORT, address):
+        return [_SERVICE_LINK]
     if kind_of(address).format is Format.BARE:
         if guess := _without_scheme(address):
             return [guess]
@@ -193,6 +208,8 @@ def unknown_scheme(address: str) -> InvalidInput:
     start, _, rest = address.partition("://")
     if start and (problem := _habit(start)):
         return problem
+    if re.search(_LINK_AS_PORT, address):
+        return _SERVICE_LINK
     name = start.lower().removeprefix("jdbc:")
     is_shown = start in mask(address)
     message = f"there is no scheme {start!r}" if is_shown else "there is no such scheme"
@@ -270,6 +287,11 @@ def _option_advice(name: str, table: Mapping[str, AnyOption], scheme: Scheme | N
     for known in names:
         if known in table:
             return _did_you_mean(table[known])
+    for role, words in _ROLES.items():
+        if name.replace("-", "") in words.split():
+            names = ["role"]
+            if "role" in table and role in table["role"].kind.shape.split("|"):
+                return f"did you mean #role={role}?"
     if advice := _belongs_elsewhere(names, scheme):
         return advice
     similar = closest(name, table, 0.75)
@@ -286,8 +308,9 @@ def _did_you_mean(option: AnyOption) -> str:
     return f"did you mean #{option.name}={option.kind.shape}?"
 
 
-def _is_in_any_scheme(name: str) -> bool:
-    return any(scheme and scheme.option(name) for scheme in map(schemes.built_in, schemes.BUILT_IN))
+def _schemes_with(option: str) -> list[str]:
+    built_in = filter(None, map(schemes.built_in, schemes.BUILT_IN))
+    return [f"{scheme.name}://" for scheme in built_in if scheme.option(option)]
 
 
 def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
@@ -299,7 +322,7 @@ def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
         return ""
     if scheme.name == AUTO and names[0] == ON_TIMEOUT.name:
         return "remove it; auto starts the application after its timeout, unless you add #required"
-    if scheme.name == AUTO and _is_in_any_scheme(names[0]):
+    if scheme.name == AUTO and _schemes_with(names[0]):
         return (
             "add a target for one server, and move the option there, as in env(NAME)#role=primary"
         )
@@ -312,4 +335,6 @@ def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
     secure = schemes.built_in("tls" if scheme.name in ("dns", "tcp") else f"{scheme.name}s")
     if secure and ("tls" in names or any(map(secure.option, names))):
         return f"use {secure.name}:// for TLS, or remove the option"
+    if scheme.name in ("dns", "tcp") and (others := _schemes_with(names[0])):
+        return f"use a scheme that has #{names[0]}, such as {' or '.join(others[:2])}"
     return ""
