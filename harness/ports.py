@@ -13,6 +13,10 @@ import sys
 
 from harness.process import need_root
 from harness.sockets import Place, make_socket
+from service_precheck.catalogue.services import SERVICES
+
+# `auto` would take any server at the port 26379 for a sentinel.
+_KNOWN_PORTS = {port for known in SERVICES for port in known.ports + known.shared_ports}
 
 
 def _claim(name: str) -> bool:
@@ -42,7 +46,7 @@ def free_port(host: str = "127.0.0.1", place: Place | None = None) -> int:
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     while True:
         port = random.randrange(20000, 32000)
-        if not _claim(f"port-{port}"):
+        if port in _KNOWN_PORTS or not _claim(f"port-{port}"):
             continue
         with (
             make_socket(place, family, socket.SOCK_STREAM) as stream,
