@@ -382,7 +382,9 @@ def _read_values(option: AnyOption, texts: Sequence[str], place: str, parsed: Ar
                     f"write --{option.name} {option.kind.shape}",
                 )
             elif option.name == "timeout" and text in ("0", "0s"):
-                advice = "remove the option to wait forever"
+                advice = (
+                    "to wait forever, remove the option, and add #required to auto if you use it"
+                )
             problem = f"--{option.name}: {problem}"
             kind = ErrorKind.UNSET if "$(" in text else ErrorKind.OTHER
             parsed.errors.append(InvalidInput(problem, advice, place, given=shown, kind=kind))

@@ -243,6 +243,7 @@ def test_invalid_input(target: str, words: str) -> None:
     assert done.status == 2
     assert words in done.stderr
     assert "hunter2" not in done.stderr
+    assert done.stderr.count("precheck explain: ") == 1
 
 
 @pytest.mark.parametrize("target", ["dns://auto", "auto:80", "env(NAME)"])

@@ -75,6 +75,16 @@ def test_it_does_not_wait_for_a_mesh(settings: str, target: str) -> None:
     assert ended.waited < 1
 
 
+@pytest.mark.parametrize(
+    ("cause", "status"), [(Cause.FAILED, ExitStatus.FAILED), (Cause.LOCAL, ExitStatus.OPEN)]
+)
+def test_a_final_failure(cause: Cause, status: ExitStatus) -> None:
+    """The server's failure fails the gate. A limit of the gate itself does not."""
+    verdict = Verdict(cause, "cannot work", final=True)
+    assert outcome(PG, "auto#login#required", verdict).status is status
+    assert outcome(PG, "auto#login", verdict).started_without
+
+
 def test_it_does_not_imply_a_login() -> None:
     """Only `#login` sends a password."""
     (node,) = nodes(PG, "auto#required")

@@ -92,6 +92,8 @@ FOUND = {
     "CONFIG=cache:\n  url: redis://kv\nlog level": REDIS,
     "RABBITMQ_HOST=mq | RABBITMQ_SSL=true": "amqps://mq:5671/",
     "TEMPORAL_ADDRESS=flow:7233": "temporal://flow:7233/",
+    "SQL_HOST=temporal-rw": "any(postgresql://temporal-rw:5432/, mysql://temporal-rw:3306/)",
+    "DB_HOST=temporal.example.com | DB_PORT=6543": "temporal.example.com:6543",
     "TEMPORAL_DB_HOST=db": f"any({POSTGRESQL}, {MYSQL})",
     "DB_HOST=temporal-db": "any(postgresql://temporal-db:5432/, mysql://temporal-db:3306/)",
     # Names that only resemble those of secrets
@@ -119,6 +121,8 @@ NOT_FOUND = (
     "ELASTIC_APM_SERVER_URL=http://apm:8200",
     "KAFKA_SCHEMA_REGISTRY_URL=http://registry:8081",
     "RABBITMQ_MANAGEMENT_URL=http://rabbitmq:15672",
+    "DB_URL=db:5432/shop?host=other",
+    "DB_URL=db:5432/shop?a=b&user=other",
     "RABBITMQ_VHOST=rabbitmq",
     "TEMPORAL_UI_URL=http://temporal-ui:8080 | TEMPORAL_NAMESPACE=shop",
     "CACHE_DRIVER=redis | REDIS_IMAGE=redis:7 | POSTGRES_DB=postgres | REDIS_HOST=",

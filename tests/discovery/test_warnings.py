@@ -14,9 +14,11 @@ from harness.fixtures import Enter
 from harness.process import call, run
 from harness.sockets import Server, answer, close, hang, say
 from service_precheck import Monitor, wait
+from service_precheck.engine.plan import expanded
 from service_precheck.stack.model.containers import gate_log
+from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import leaves
-from tests.discovery.examples import doubt_in, nodes
+from tests.discovery.examples import PG, doubt_in, nodes, variables
 from tests.monitor.running import until
 from tests.report.reading import VALIDATOR
 
@@ -109,12 +111,12 @@ def test_an_empty_password(form: str, locked: dict[str, str]) -> None:
     [
         (
             "DB_HOST=db | DB_PORT=25060 | POSTGRES_PASSWORD=pw",
-            "env(DB_HOST)#user=NAME#password-env",
+            "env(DB_HOST)#user=env(",
         ),
         ("DB_HOST=db | DB_PORT=1433 | DB_USER=sa | DB_PASSWORD=pw", "precheck help mssql"),
         ("CLICKHOUSE_URL=clickhouse://app:pw@logs:9000", "precheck help clickhouse"),
         ("CACHE_HOST=kv:1234 | CACHE_PASSWORD=pw", "SCHEME://kv:1234#user="),
-        ("CLICKHOUSE_HOST=logs:9000 | PWD=/srv", ""),
+        ("CLICKHOUSE_HOST=logs:9000 | PWD=/srv | SMTP_PASSWORD=pw", ""),
     ],
 )
 def test_a_check_of_the_port(settings: str, words: str) -> None:
@@ -132,3 +134,30 @@ def test_the_hosts_in_a_list_share_one_warning(enter: Enter) -> None:
     done = run("auto#login", "127.0.0.1:1#timeout=2s", env={"DB_HOST": hosts, "PGPASSWORD": "pw"})
     assert done.stderr.count("ready: 127.0.0.1:") == 3
     assert done.stderr.count("warning: ") == 1
+
+
+def test_a_string_that_fits_three_databases() -> None:
+    """No variable has only the password, so the target in the warning names the driver."""
+    settings = "STORE=Server=db;User=app;Password=pw;Database=shop"
+    inference = next(leaves(nodes(settings, "auto#login")[0])).inference
+    assert inference
+    assert inference.no_login
+    assert "write dotnet:mysql:env(STORE)," in inference.no_login.warning
+    assert next(leaves(nodes(settings, "dotnet:mysql:env(STORE)")[0])).has_password()
+
+
+@pytest.mark.parametrize(
+    ("targets", "is_noted"),
+    [
+        (["auto#login", "db:5432"], True),
+        (["auto#login#required", "postgresql://db"], True),
+        (["auto", "db:5432"], False),
+        (["auto#login", "db:5432", "env(DB_HOST)#role=primary"], False),
+        (["auto#login", "postgresql://app@db#password-env=DB_PASSWORD"], False),
+    ],
+)
+def test_a_written_target_that_replaces_the_login(targets: list[str], is_noted: bool) -> None:
+    """People add `auto#login` to a list that already has the server's port."""
+    environment = variables(PG)
+    root = expanded(parse_all([(text, "") for text in targets], environment), environment)
+    assert any("so the gate does not log in" in note for note in root.notes) == is_noted

@@ -66,8 +66,8 @@ def test_the_gate_warns_once(url: str) -> None:
     with Gate("--output", "json", f"{url}#successes=3") as gate:
         result = gate.wait()
     events = [json.loads(line) for line in result.stdout.splitlines()]
-    (note,) = (event["seen"] for event in events if event["event"] == "note")
-    assert "#tls=off" in note
+    (warning,) = filter(None, (event.get("warning") for event in events))
+    assert "#tls=off" in warning
     assert events[-2]["login_unchecked"]
     assert result.status == 0
 

@@ -52,12 +52,12 @@ def test_a_start(target: str, own: int, product: str) -> None:
     found = record(script, target)
     both = "db:5432 refused the connection; db:3306 refused the connection"
     assert [words.line(call.state) for call in found.changes] == [
-        f"db/shop: neither PostgreSQL nor MySQL answers: {both} [refused]",
-        f"db/shop: {product} at db:{own} refuses the login [auth-refused]",
-        f"db/shop: {product} at db:{own} accepts the login",
+        f"app@db/shop: neither PostgreSQL nor MySQL answers: {both} [refused]",
+        f"app@db/shop: {product}: db:{own} refuses the login [auth-refused]",
+        f"app@db/shop: {product}: db:{own} accepts the login",
     ]
     assert [call.state.cause for call in found.lasting] == ["refused", "auth-refused"]
-    assert {call.state.name for call in found.attempts} == {"db/shop"}
+    assert {call.state.name for call in found.attempts} == {"app@db/shop"}
 
 
 @pytest.mark.parametrize("own", [5432, 3306])
@@ -71,7 +71,7 @@ def test_the_closed_port_of_the_other_product_is_not_news(own: int) -> None:
 def test_a_missing_name() -> None:
     """Both products have the same reason, so the line has it once."""
     (call,) = record(lambda *_: Verdict(Cause.NAME_NOT_FOUND, "no such name: db")).changes
-    assert words.line(call.state) == "db/shop: no such name: db [name-not-found]"
+    assert words.line(call.state) == "app@db/shop: no such name: db [name-not-found]"
 
 
 def test_a_service_drops_the_connections_to_the_other_port() -> None:
@@ -86,13 +86,18 @@ def test_a_service_drops_the_connections_to_the_other_port() -> None:
 @pytest.mark.parametrize(
     ("settings", "targets", "names"),
     [
-        ("DB_HOST=db", ["auto"], ["db"]),
-        (f"{SETTINGS} | DB_PORT=7777", ["auto#login"], ["db:7777/shop"]),
+        ("DB_HOST=db", ["auto"], ["db/"]),
+        (f"{SETTINGS} | DB_PORT=7777", ["auto#login"], ["app@db:7777/shop"]),
+        (
+            f"{SETTINGS} | DB_RO_HOST=db | DB_RO_USER=ro | DB_RO_PASSWORD=pw",
+            ["env(DB_HOST)", "env(DB_RO_HOST)"],
+            ["app@db/shop", "ro@db/shop"],
+        ),
         (SETTINGS, ["env(DB_HOST)#name=orders"], ["orders"]),
         (
             SETTINGS,
             ["env(DB_HOST)#table=a", "env(DB_HOST)#table=b"],
-            ["db/shop#table=a", "db/shop#table=b"],
+            ["app@db/shop#table=a", "app@db/shop#table=b"],
         ),
         (
             "A=a",

@@ -23,6 +23,7 @@ LIMIT = "#timeout=1m#on-timeout=start"
         ([f"x://a{LIMIT}", "x://b#timeout=3m#on-timeout=start"], None, 180),
         ([f"x://a{LIMIT}", "x://up", "x://b#optional"], 600, 60),
         ([f"any(x://a, x://b){LIMIT}"], None, 60),
+        ([f"any(x://a#timeout=20s, x://b#timeout=20s){LIMIT}"], None, 20),
         ([f"all(x://a{LIMIT}, x://up)"], None, 60),
         ([f"x://a{LIMIT}", "x://b#timeout=5m"], None, None),
         ([f"x://a{LIMIT}"], 30, None),

@@ -64,6 +64,23 @@ def test_a_required_server(targets: str) -> None:
     assert verdicts(worker(targets), *BROKER) == ["error empty"]
     assert verdicts(worker(targets, BROKER_URL=URL), *BROKER) == []
     assert verdicts(worker(targets, SETTING=FROM_SECRET), *BROKER) == []
+    assert verdicts(worker(targets, DB_HOST="${db_host}"), *BROKER) == []
+    opened = worker(targets)
+    opened["spec"]["template"]["metadata"]["annotations"][OPEN] = "incident"
+    assert warnings(opened, *BROKER) == []
+
+
+def test_contradicting_lines() -> None:
+    """The gate merges their options, and rejects the result."""
+    web = worker("auto#required\nauto#optional", BROKER_URL=URL)
+    assert verdicts(web, *BROKER) == ["error target"]
+
+
+def test_an_address_in_a_secret_that_lint_cannot_see() -> None:
+    """The gate itself has no variables, so it certainly waits for nothing."""
+    (finding,) = warnings(app(workload("web", "auto#login"), DATABASE_URL=FROM_SECRET))
+    assert finding.problem.endswith("main has DATABASE_URL")
+    assert warnings(app(workload("web", "auto#login"), API_URL=FROM_SECRET)) == []
 
 
 def test_the_members_of_a_cluster() -> None:
@@ -84,6 +101,7 @@ def test_values_that_lint_can_see() -> None:
     """Neither a password from a Secret in the input nor the pod's name hides a server."""
     web = worker(TOKEN=FROM_SECRET, POD_NAME={"fieldRef": {"fieldPath": "metadata.name"}})
     assert warnings(web, secret("hunter2"), *BROKER)
+    assert warnings(worker(REDIS_PASSWORD=FROM_SECRET), secret(""), *BROKER)
 
 
 @pytest.mark.parametrize(
@@ -95,6 +113,8 @@ def test_values_that_lint_can_see() -> None:
         worker("auto#file=/etc/web.ini"),
         worker("auto#optional"),
         worker("auto#ignore=mq", BROKER_URL=URL),
+        annotated(app(workload("web"), AMQP_HOST="mq", AMQP_ENABLED="false"), "auto"),
+        app(workload("web", "auto"), AMQP_HOST="mq", AMQP_ENABLED="false"),
         annotated(app(workload("web"), API_URL="http://api:8080"), "auto"),
         annotated(app(workload("web"), "amqp://mq:5673"), "auto"),
     ],

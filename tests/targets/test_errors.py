@@ -82,6 +82,7 @@ def test_only_harmless_text_is_repeated(text: str, shown: str) -> None:
         ("env(URL)#password=a#tulip", "env(URL)#password=***"),
         ("env(URL)#password=a#timeout=tulip", "env(URL)#password=***"),
         ("env(URL)#sentinel-password=a#tulip", "env(URL)#sentinel-password=***"),
+        ("env(URL)#password#tulip", "env(URL)#***"),
         ("env(URL)#password-env=tulip", "env(URL)#password-env=***"),
         ("env(URL)#password-file=tulip", "env(URL)#password-file=***"),
         ("env(URL)#user=app:tulip", "env(URL)#user=***"),

@@ -107,6 +107,8 @@ db:5432#table=orders                    mysql:// or postgresql://
 postgresql://db#writable                #role=primary?
 mysql://db#read-only                    #role=replica?
 mongodb://db#readonly                   #role=secondary?
+db:5432#required                        only auto needs it
+postgresql://db#required                only auto needs it
 auto#primary                            env(NAME)#role=primary
 mysql://a@db/x#migration-tool=knex      #column=TABLE.COLUMN or #query=SQL
 """

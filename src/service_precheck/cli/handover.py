@@ -46,10 +46,10 @@ def _explain(program: str, error: OSError) -> tuple[ExitStatus, str]:
         problem = "the file exists, but its interpreter does not"
         advice = "in a script, check the line with #!, which must end with LF, not CRLF"
         return ExitStatus.NOT_EXECUTABLE, f"{shown}: {problem}; {advice}"
-    if re.search(r"[\s;&|<>]", program):
-        advice = "write each word as its own argument, or for a shell, write -- sh -c 'COMMAND'"
-        return ExitStatus.NOT_FOUND, f"{shown}: {error.strerror}; {advice}"
     if assignment := re.match(r"[A-Z_][A-Z0-9_]*=", program):
         advice = f"to set a variable, write -- env {assignment[0]}VALUE COMMAND"
         return ExitStatus.NOT_FOUND, f"{assignment[0]}***: {error.strerror}; {advice}"
+    if re.search(r"[\s;&|<>]", program):
+        advice = "write each word as its own argument, or for a shell, write -- sh -c 'COMMAND'"
+        return ExitStatus.NOT_FOUND, f"{shown}: {error.strerror}; {advice}"
     return ExitStatus.NOT_FOUND, f"{shown}: {error.strerror}"

@@ -59,7 +59,7 @@ def read(text: Text, environment: Mapping[str, str]) -> Connection:
 def readings_of(text: Text, environment: Mapping[str, str]) -> list[Connection]:
     """Return both meanings of a string of .NET that fits just PostgreSQL and MySQL, or else none.
 
-    Each has the demands and the unsupported settings of both. Raises UsageError as `read` does.
+    Each has the stricter TLS mode, and the unsupported settings of both. Raises UsageError.
     """
     kind = kind_of(text.outline)
     if kind.format is not Format.DOTNET or kind.prefix:

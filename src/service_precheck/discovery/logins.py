@@ -75,7 +75,8 @@ def server_in(index: ServerIndex, key: Key, environment: Mapping[str, str]) -> S
     if len({address.service for address in addresses if not address.is_assumed}) > 1:
         raise Skip("one login cannot be for several kinds of servers")
     if kind_of(value).format is Format.BARE and "://" not in value:
-        connections = _for_hosts(key, addresses, environment)
+        found = _for_hosts(key, addresses, environment)
+        connections = [_with_path(connection, value) for connection in found]
         own_mode = Tls.UNSPECIFIED
     elif connections := _for_readings(reader.readings_of(Text(value), environment), addresses):
         own_mode = min(map(_own_mode, connections))
@@ -108,6 +109,14 @@ def _for_hosts(
     # If MySQL may be there instead of PostgreSQL, it must not evade PGSSLMODE.
     first, *others = connections
     return [first, *(other._replace(demands=first.demands) for other in others)]
+
+
+def _with_path(connection: Connection, value: str) -> Connection:
+    """Return a connection to PostgreSQL or MySQL with the database in `db:3306/shop`."""
+    path = re.fullmatch(r"[^/?]+:\d+/([\w-]+)(\?.*)?", value)
+    if path and service_named(connection.scheme) in USUAL_DATABASES:
+        return connection._replace(database=path[1])
+    return connection
 
 
 def _for_readings(readings: list[Connection], addresses: list[Address]) -> list[Connection]:

@@ -203,6 +203,13 @@ def _with_service(settings: Settings, key: Key, address: Address) -> Address:
 def _service_with_two_signs(key: Key, address: Address) -> KnownService | None:
     """Many things have a product in their name, so a host or a shared port is not enough."""
     by_host = backing_service_in(address.host.partition(".")[0])
+    if (
+        by_host
+        and by_host.category is Category.QUEUE
+        and key.category not in (None, Category.QUEUE)
+    ):
+        # `DB_HOST=temporal-rw` is the database in which Temporal keeps its data.
+        by_host = None
     by_port = _BY_SHARED_PORT.get(address.port or 0)
     if by_host and (address.port in by_host.shared_ports or by_host in products_in(key.name)):
         return by_host if address.port in (None, *by_host.shared_ports) else None

@@ -28,6 +28,8 @@ from .words import products_in
 MAX_ALTERNATIVES = 10
 UNREADABLE = "it is not an address that the gate can read"
 UNEXPANDED = "it has a placeholder, and the gate does not expand placeholders"
+# In `db:3306/shop?a=b`, these parameters would replace the server or the login.
+_OTHER_LOGIN = r"(?i)[?&]\w*(host|addr|server|service|socket|port|user|uid|pass|pwd)\w*="
 _SOCKET = "it names a Unix socket"
 # These schemes do not show the protocol.
 _TLS_TRANSPORTS = ("tls", "ssl", "sasl_ssl")
@@ -51,20 +53,33 @@ Place = tuple[str, int | None]
 class Skip(Exception):
     """Raised if a setting yields no target. The message is the reason, and quotes no value."""
 
+    # False if the user or the settings rule out the server, so that nobody has to act.
+    needs_attention = True
+
 
 class Unneeded(Skip):
-    """Raised if the user or the settings rule out a server, so that nobody has to act."""
+    """Raised if the application does not need a server."""
+
+    needs_attention = False
 
 
-class Replaced(Unneeded):
+class Replaced(Skip):
     """Raised if a written target checks the server."""
+
+    needs_attention = False
+
+
+class LoginReplaced(Replaced):
+    """A written target checks the server, but without the login that the user has asked for."""
+
+    needs_attention = True
 
 
 class Address(NamedTuple):
     """One host in a value. `port` and `service` are None if the value does not show them.
 
     is_database: True if the form of the value is that of a database's connection string.
-    may_be_sql_server: False if the value has a keyword that SQL Server's driver rejects.
+    may_be_sql_server: False for a string of .NET that fits just PostgreSQL and MySQL.
     has_path: True if an HTTP URL has a path.
     is_assumed: True if the service is only one of several that the host may run.
     is_srv: True if the host is the name of MongoDB's SRV record.
@@ -227,8 +242,7 @@ def _in_list(value: str) -> list[Address]:
         raise Skip(_SOCKET)
     if value.startswith(('["', "['")):
         value = re.sub("[\"']", "", value[1:-1])
-    if "@" not in value:
-        # The parameters in `db:3306/shop?a=b` name no host.
+    if "@" not in value and not re.search(_OTHER_LOGIN, value):
         value = value.partition("?")[0]
     # The options of StackExchange.Redis follow its hosts.
     parts = list(takewhile(lambda part: "=" not in part, map(str.strip, re.split("[,;]", value))))

@@ -7,7 +7,6 @@ its verdict counts. Until then, one sentence names them all.
 from collections.abc import Sequence
 
 from service_precheck.core.causes import LOOKUP_CAUSES, NOT_REACHED, Cause
-from service_precheck.core.verdict import Verdict
 
 from .state import State
 
@@ -21,7 +20,10 @@ def combined(products: Sequence[str], members: Sequence[State]) -> State:
     product, member = min(zip(products, members, strict=True), key=lambda pair: _rank(pair[1]))
     verdict = member.verdict
     if verdict and verdict.cause not in _NOT_ANSWERED:
-        return member.replace(verdict=verdict.replace(seen=_with_product(product, member, verdict)))
+        # Without a login and without a demand for one, the reply may be in any protocol.
+        is_product = verdict.login_required or not verdict.login_unchecked
+        seen = f"{product}: {verdict.seen}" if is_product else verdict.seen
+        return member.replace(verdict=verdict.replace(seen=seen))
     hosts = ",".join(dict.fromkeys(other.host for other in members))
     verdicts = [other.verdict for other in members if other.verdict]
     if verdict is None or len(verdicts) < len(members):
@@ -47,11 +49,3 @@ def _rank(member: State) -> int:
         return 2
     # A Service refuses the connections to its own port, and drops those to other ports.
     return 3 if cause is Cause.REFUSED else 4
-
-
-def _with_product(product: str, member: State, verdict: Verdict) -> str:
-    if verdict.login_unchecked and not verdict.login_required:
-        # The server has replied in another protocol.
-        return verdict.seen
-    is_about_peer = verdict.seen.lstrip("[").startswith(member.ip or member.host)
-    return f"{product} at {verdict.seen}" if is_about_peer else f"{product}: {verdict.seen}"

@@ -60,7 +60,8 @@ class State(Immutable):
     the last attempt has resolved the first host in order to connect. Both may be empty.
     `kind` is the kind of a group, or None for a target. `found_in` names the settings in which
     `auto` has found a target. `skip_after` is the time from the start of the wait at which the gate
-    skips the dependency, in seconds, or None if it never does.
+    skips the dependency, in seconds, or None if it never does. `products` are the kinds of database
+    that the gate tries at one server, if no setting shows which it is.
     """
 
     def __init__(
@@ -82,6 +83,7 @@ class State(Immutable):
         kind: GroupKind | None = None,
         found_in: tuple[str, ...] = (),
         skip_after: float | None = None,
+        products: tuple[str, ...] = (),
     ) -> None:
         self.name: Final = name
         self.target: Final = target
@@ -99,6 +101,7 @@ class State(Immutable):
         self.kind: Final = kind
         self.found_in: Final = found_in
         self.skip_after: Final = skip_after
+        self.products: Final = products
 
     @property
     def cause(self) -> Cause | None:

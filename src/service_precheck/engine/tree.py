@@ -150,11 +150,14 @@ class Leaf(_BaseNode):
             return True
         if self.verdict is None:
             return False
-        if self.plan.is_guess:
-            # The mesh's proxy may start only after the gate.
-            return self.verdict.cause is Cause.MESH or self.verdict.final
-        is_hopeless = self.verdict.final or self.plan.target.unusable is not None
-        return self.plan.skippable and is_hopeless
+        verdict = self.verdict
+        # The mesh's proxy may start only after the gate, and the gate may lack a driver.
+        is_own_limit = verdict.cause is Cause.MESH or (
+            verdict.final and verdict.cause is Cause.LOCAL
+        )
+        if self.plan.is_guess and is_own_limit:
+            return True
+        return self.plan.skippable and (verdict.final or self.plan.target.unusable is not None)
 
     def outlook(self, ignore_deadline: bool) -> Outlook:
         """Return the values that this node can still get while the gate waits for it."""
@@ -438,15 +441,18 @@ class Tree:
             ip=server.ip,
             kind=None,
             found_in=server.found_in,
+            products=branch.products,
         )
 
     def _skip_after(self, node: Node) -> float | None:
         """Return when a deadline skips a node, or the last of its blocking members."""
-        if node.deadline is not None:
-            return node.deadline - self._begun if node.plan.skippable else None
+        if node.deadline is not None and not node.plan.skippable:
+            return None
         members = node.members if isinstance(node, Branch) else ()
         limits = [self._skip_after(member) for member in members if member.blocks]
-        return None if None in limits else max(filter(None, limits), default=None)
+        of_members = None if None in limits else max(filter(None, limits), default=None)
+        own = None if node.deadline is None else node.deadline - self._begun
+        return min(filter(None, (own, of_members)), default=None)
 
     def _retry_in(self, leaf: Leaf) -> float | None:
         """Return the seconds until the next attempt, or None if the leaf does not wait for one."""

@@ -264,7 +264,7 @@ class Watcher:
         took = clock.monotonic() - self._last_starts[leaf]
         pause = self._pause(leaf, took, came_back=not was_settled)
         self._prober.retry(leaf, verdict, pause, self._longest_pause(leaf, verdict))
-        self._update(self._members[leaf], took)
+        self._update(self._members[leaf], verdict, took)
 
     def _pause(self, leaf: Leaf, took: float, came_back: bool) -> float | None:
         """Return the time until the next probe, or None for the schedule of the gate."""
@@ -292,7 +292,7 @@ class Watcher:
             return max(interval, MIN_REFUSED_SECONDS, verdict.retry_after or 0)
         return interval
 
-    def _update(self, node: Node, took: float) -> None:
+    def _update(self, node: Node, verdict: Verdict, took: float) -> None:
         """Find out what a verdict means for the dependency, and report it."""
         before, state = self._dependencies[node], self._tree.state(node)
         for warning in set(warnings(state)) - self._warned:
@@ -305,11 +305,16 @@ class Watcher:
             state=state,
             checked=checked,
             last_good=checked if probed == Condition.UP else before.last_good,
-            probes=before.probes + 1,
-            failures=_counted(before.failures, state.verdict),
-            seconds=before.seconds + took,
-            latency=took,
         )
+        # If PostgreSQL has answered, the probes of MySQL's port do not count.
+        if not state.products or (state.verdict and state.verdict.cause == verdict.cause):
+            after = replace(
+                after,
+                probes=before.probes + 1,
+                failures=_counted(before.failures, state.verdict),
+                seconds=before.seconds + took,
+                latency=took,
+            )
         is_decided = node.ready or not _is_undecided(node)
         if is_decided:
             evidence = degradation.after_probe(before, after, probed, now - took, now)

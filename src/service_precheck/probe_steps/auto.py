@@ -6,7 +6,7 @@ from functools import partial
 from service_precheck.core.errors import NotReady, UsageError, invalid
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import escaped
-from service_precheck.discovery.values import Skip, Unneeded
+from service_precheck.discovery.values import Skip
 from service_precheck.net.dns.config import Files
 from service_precheck.system import threads
 from service_precheck.system.environment import detect_runtime
@@ -93,7 +93,7 @@ def expand(
             if environment.get(name, "").endswith("\n"):
                 notes.append(f"{name} ends with a line break; {ECHO_ADDS_LINE_BREAK}")
     for name, reason in found.skipped.items():
-        if not isinstance(reason, Unneeded):
+        if reason.needs_attention:
             notes.append(f"skipped {name}: {reason}")
     del notes[MAX_NOTES:]
     members = [node for node in root.members if not is_auto(node)]

@@ -59,8 +59,7 @@ def defused(hint: str) -> str:
 
 
 def _needs_host(state: State) -> bool:
-    is_one_server = not state.members and state.target.startswith("any(")
-    if is_one_server or not looks_like_target(state.name):
+    if state.products or not looks_like_target(state.name):
         return bool(state.host)
     options = state.target
     if state.members:

@@ -38,7 +38,7 @@ def _read_timeout(text: str) -> float:
         return DURATION.read(text)
     except UsageError as error:
         found = error.errors[0]
-        advice = f"{found.correction}; to wait without a timeout, write #required instead"
+        advice = f"{found.correction}; to wait for ever, write auto#required without #timeout"
         raise invalid(found.problem, advice) from None
 
 

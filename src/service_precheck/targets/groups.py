@@ -83,7 +83,7 @@ class Group(Immutable):
     def name(self) -> str:
         """The display name: the `name` option, or else the names of the members.
 
-        One server with several `products` has the name `HOST[:PORT][/DATABASE]`.
+        One server with several `products` has the name `[USER@]HOST[:PORT]/[DATABASE]`.
         """
         if label := self[NAME]:
             return escaped(label)

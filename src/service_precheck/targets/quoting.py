@@ -61,6 +61,8 @@ def _quoted(target: str) -> Masked:
         may_be_cut = ":" in value and "@" in target
         if equals and (may_be_cut or not _is_harmless(name, value)):
             return Masked(f"{shown}#{name}=***")
+        if is_secret(name) and not equals:
+            return Masked(f"{shown}#***")
         shown += f"#{option}"
     return Masked(shown)
 

@@ -635,9 +635,15 @@ class Target(Immutable):
         return self.address() + self._spell_options(self.apart, masked=True)
 
     def short_name(self, *, with_port: bool) -> str:
-        """Return the display name without the scheme and the credentials."""
+        """Return the display name without the scheme and the password: `app@db/shop`."""
+        user = "" if self.user_may_be_token() else self.login_user.partition(":")[0]
         where = self.where() if with_port else self.replace(port=None).where()
-        return where + self.path.rstrip("/") + self._spell_options(self.apart, masked=True)
+        return (
+            written_userinfo(user, "")
+            + where
+            + self.path
+            + self._spell_options(self.apart, masked=True)
+        )
 
     def __str__(self) -> str:
         """Return the target with its options, with its secrets masked."""

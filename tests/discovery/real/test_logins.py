@@ -21,6 +21,7 @@ from harness.protocols.redis.server import NAME, Redis, Sentinel
 from harness.protocols.s3.server import MinIO
 from harness.tls import Authority
 from service_precheck import Monitor
+from service_precheck.core.causes import Cause
 from tests.monitor.running import until
 from tests.protocols.elasticsearch.opensearch_security import SecuredOpenSearch
 
@@ -76,8 +77,8 @@ def test_a_password_with_another_prefix() -> None:
         done = run("auto#login", env=variables)
         assert done.status == 0
         (warning,) = (line for line in done.stderr.splitlines() if " warning: " in line)
-        proposed = warning.rpartition(" ")[2].replace("=NAME", "=env(POSTGRES_USER)")
-        targets = ("auto#login", proposed.replace("VARIABLE", "POSTGRES_PASSWORD"))
+        proposed = warning.rpartition(" ")[2].replace("USER_VARIABLE", "POSTGRES_USER")
+        targets = ("auto#login", proposed.replace("PASSWORD_VARIABLE", "POSTGRES_PASSWORD"))
         assert "[auth-refused]" in run("check", *targets, command=CLI, env=variables).stdout
         server.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
         done = run(*targets, env=variables)
@@ -193,7 +194,7 @@ def test_mysql_at_an_unknown_port() -> None:
             server.sql("CREATE DATABASE shop")
             done = gate.wait()
         assert done.status == 0
-        assert f"ready: {server.place}/shop: MySQL at {server.place}" in done.stderr
+        assert f"ready: app@{server.place}/shop: MySQL: {server.place}" in done.stderr
         assert "postgres" not in done.stderr.lower()
         assert "uses DB_HOST, DB_PORT, DB_USER, DB_PASSWORD, DB_NAME\n" in done.stderr
         assert int(server.status("Aborted_connects")["Aborted_connects"]) == before + 1
@@ -231,6 +232,20 @@ def test_the_monitor(target: str, enter: Enter) -> None:
         until(lambda: monitor[name] is True)
         server.tell("CONFIG", "SET", "requirepass", "rotated", password=PASSWORD)
         until(lambda: monitor[name] is False)
+
+
+def test_the_monitor_counts_only_the_product_that_answers() -> None:
+    """Otherwise, the metrics would show refused logins that the server has never seen."""
+    with MariaDB() as server:
+        variables = login("DB", server.host, PORT=str(server.port))
+        before = int(server.status("Access_denied_errors")["Access_denied_errors"])
+        with patch.dict(os.environ, variables), closing(Monitor("env(DB_HOST)")) as monitor:
+            monitor.start()
+            until(lambda: any(state.attempts > 1 for state in monitor.states()))
+            (dependency,) = monitor.health().dependencies
+        refusals = int(server.status("Access_denied_errors")["Access_denied_errors"]) - before
+        assert dict(dependency.failures)[Cause.AUTH_REFUSED] <= refusals
+        assert dependency.probes == sum(count for _, count in dependency.failures)
 
 
 def test_mongodb() -> None:

@@ -326,6 +326,8 @@ def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
         return (
             "add a target for one server, and move the option there, as in env(NAME)#role=primary"
         )
+    if names[0] == "required":
+        return "remove it; only auto needs it, because the gate always requires other targets"
     if names[0] == "login":
         return "remove it; only auto needs it, because other targets always use their credentials"
     if names[0] in _IN_PATH and (scheme.databases or scheme.name in ("influxdb", "temporal")):

@@ -79,6 +79,7 @@ _FOREIGN_OPTIONS = {
     "--any": "write 'any(TARGET, TARGET)'",
     "--once": "write precheck check TARGET..., which probes each target once",
     "--login": "write 'auto#login'",
+    "--required": "write 'auto#required'; the gate always requires the other targets",
     "--dry-run": "write precheck explain auto, or the same with other targets",
     "--query": "write 'postgresql://USER@HOST/DATABASE#query=SELECT 1', or use mysql://",
     "-r --reverse --invert --invert-check": "write 'not(TARGET)'",

@@ -1,6 +1,6 @@
 """Build the targets for the servers that `discovery` finds, with the options of `auto`."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import partial
 from typing import NamedTuple
 
@@ -9,12 +9,12 @@ from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
 from service_precheck.discovery.choices import logins_for, parts_of
 from service_precheck.discovery.keys import key_named
-from service_precheck.discovery.logins import Server
+from service_precheck.discovery.logins import Server, has_login
 from service_precheck.discovery.mentions import Mentions
 from service_precheck.discovery.search import Guess, search
 from service_precheck.discovery.servers import ServerIndex
 from service_precheck.discovery.settings import Settings, shown
-from service_precheck.discovery.values import Address, Place, Replaced, Skip
+from service_precheck.discovery.values import Address, LoginReplaced, Place, Replaced, Skip
 from service_precheck.net.addresses import one_spelling
 from service_precheck.targets.auto import IGNORE, LOGIN, REQUIRED
 from service_precheck.targets.groups import Node, is_auto, leaves, map_leaves
@@ -79,7 +79,7 @@ def discover(
     """
     settings = Settings({**(files or {}), **environment})
     mentions = Mentions(ServerIndex(settings), settings.exact)
-    targets = (leaf for node in written if not is_auto(node) for leaf in leaves(node))
+    targets = [leaf for node in written if not is_auto(node) for leaf in leaves(node)]
     explicit = {part for target in targets for part in _replaced_by(target, auto, mentions)}
     found = search(mentions.index, auto[IGNORE], explicit, pod)
     nodes = []
@@ -91,7 +91,26 @@ def discover(
             built = [(guess, login_targets.without_login(guess.addresses, no_login))]
         for share, node in built:
             nodes.append(_finished(node, share, auto, has_timeout))
-    return Discovery(tuple(nodes), found.skipped, settings.service_links)
+    lost = dict(_lost_logins(found.skipped, targets, mentions)) if auto[LOGIN] else {}
+    return Discovery(tuple(nodes), found.skipped | lost, settings.service_links)
+
+
+def _lost_logins(
+    skipped: Mapping[str, Skip], written: list[Target], mentions: Mentions
+) -> Iterator[tuple[str, Skip]]:
+    """Yield the settings whose login a written target without credentials replaces."""
+    for name in (name for name in skipped if isinstance(skipped[name], Replaced)):
+        own = mentions.in_setting(name)
+        places = {place for mention in own for place in mention.places}
+        others = [target for target in written if not places.isdisjoint(_places(target))]
+        logs_in = any(target.inference or target.has_credentials() for target in others)
+        if others and not logs_in and any(has_login(mention.connection) for mention in own):
+            reason = f"the target {others[0].name} replaces it, so the gate does not log in"
+            yield name, LoginReplaced(f"{reason}; to log in, remove that target")
+
+
+def _places(target: Target) -> list[Place]:
+    return [(one_spelling(host), port) for host, port in target.hosts]
 
 
 def _no_login(
@@ -100,12 +119,11 @@ def _no_login(
     """Return why the gate has no login for a server."""
     if not auto[LOGIN]:
         return missing_logins.NOT_REQUESTED
-    setting = guess.settings[0]
+    setting, values = guess.settings[0], mentions.index.settings.values
     try:
         server = mentions.server_in(key_named(setting))
     except (Skip, UsageError):
-        return missing_logins.unreadable(setting)
-    values = mentions.index.settings.values
+        return missing_logins.unreadable(setting, values[setting])
     return missing_logins.without_credentials(server, values, is_variable=setting in environment)
 
 
@@ -116,7 +134,7 @@ def _replaced_by(target: Target, auto: Target, mentions: Mentions) -> Iterable[P
         names = target.inference.settings
         parts = parts_of(mentions, names[0], target.login_user, has_password=target.has_password())
         return (*names, *map(shown, parts))
-    return [(one_spelling(host), port) for host, port in target.hosts]
+    return _places(target)
 
 
 def settings_behind(node: Node) -> tuple[str, ...]:

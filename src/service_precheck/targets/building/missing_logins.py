@@ -1,6 +1,5 @@
 """Explain why a target from discovery has no credentials, and which target would log in."""
 
-import re
 from collections.abc import Mapping
 
 from service_precheck.catalogue.lookup import service_named
@@ -8,17 +7,20 @@ from service_precheck.catalogue.rows import KnownService
 from service_precheck.connections import dialects
 from service_precheck.connections.connection import Remedy, Unsupported
 from service_precheck.connections.demands import Tls
+from service_precheck.connections.kinds import Format, kind_of
+from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.discovery.logins import Server
 from service_precheck.discovery.partners import LOGIN_RULES
 from service_precheck.discovery.search import connection_to
 from service_precheck.discovery.settings import shown
+from service_precheck.discovery.words import CATEGORIES, products_in, words_in
 from service_precheck.net.addresses import host_port
 from service_precheck.targets import schemes
 from service_precheck.targets.options.security import LOGIN, PASSWORD_ENV
 from service_precheck.targets.target import NoLogin
 
-_SECRET_ENDING = re.compile(r"(?i)(pass(w(or)?d)?|_pwd?)(_file)?$")
 NOT_REQUESTED = NoLogin("auto has no #login")
+_WHOLE_LOGIN = "#user=env(USER_VARIABLE)#password-env=PASSWORD_VARIABLE"
 # The options that settle a doubt.
 _REMEDIES = {
     Remedy.USER: "#user=NAME",
@@ -45,10 +47,14 @@ def in_doubt(server: Server, doubt: Unsupported, *, is_variable: bool) -> NoLogi
     return explained(doubt.error.problem, advice, is_certain=True)
 
 
-def unreadable(setting: str) -> NoLogin:
+def unreadable(setting: str, value: str) -> NoLogin:
     """Explain a setting in which the gate can read only the addresses."""
+    name = shown(setting)
+    if kind_of(value).format is Format.DOTNET:
+        advice = f"to log in, write dotnet:mysql:env({name}), or use postgresql or sqlserver there"
+        return explained(f"{name} does not show the kind of its database", advice)
     advice = f"to log in, write SCHEME://HOST:PORT{LOGIN}"
-    return explained(f"only the address in {shown(setting)} is readable", advice)
+    return explained(f"only the address in {name} is readable", advice)
 
 
 def without_credentials(
@@ -67,8 +73,7 @@ def without_credentials(
         reason = f"{shown(connection.sources.empty_password)} is empty"
     rules = LOGIN_RULES.get(scheme.plain or scheme.name)
     lacks_user = not connection.user and (rules is None or rules.needs_user)
-    options = _REMEDIES[Remedy.USER] if lacks_user else ""
-    target = f"env({setting}){options}{_REMEDIES[Remedy.PASSWORD]}"
+    target = f"env({setting}){_WHOLE_LOGIN if lacks_user else _REMEDIES[Remedy.PASSWORD]}"
     advice = f"to log in, write {target if is_variable else _whole(server)}"
     return explained(reason, advice, is_certain=is_certain)
 
@@ -78,8 +83,15 @@ def _checks_only_port(server: Server) -> bool:
 
 
 def _has_any_password(server: Server, values: Mapping[str, str]) -> bool:
-    names = (name for name in values if _SECRET_ENDING.search(name))
-    return "@" in values.get(server.setting, "") or any(values[name] for name in names)
+    """Return True if the server's own setting, or one about any backing service, has a password."""
+    secrets = (name for name in values if is_probably_secret(name) and values[name])
+    return "@" in values.get(server.setting, "") or any(map(_is_about_backing_service, secrets))
+
+
+def _is_about_backing_service(name: str) -> bool:
+    subject = name.removesuffix("PASSWORD")  # as in PGPASSWORD
+    has_product = any(known.category.is_backing_service for known in products_in(subject))
+    return has_product or any(word in CATEGORIES for word in words_in(subject))
 
 
 def _way_to_other_check(server: Server) -> str:

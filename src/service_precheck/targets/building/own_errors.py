@@ -157,7 +157,7 @@ def _in_options(
             of_all_targets.append(option)
         else:
             by_name[option.name].append(option)
-    errors = _errors(of_all_targets, None, variables)
+    errors = _errors(of_all_targets, scheme, variables)
     for uses in by_name.values():
         errors += _errors_in_all_schemes(uses, scheme, variables)
     return errors

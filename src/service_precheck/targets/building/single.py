@@ -184,7 +184,7 @@ def _load(name: str, address: str = "") -> Scheme:
     if scheme is None:
         from service_precheck.targets.advice import did_you_mean  # noqa: PLC0415 only for errors
 
-        raise UsageError(did_you_mean.unknown_scheme(address))
+        raise UsageError(did_you_mean.unknown_scheme(address or f"{name}://"))
     return scheme
 
 

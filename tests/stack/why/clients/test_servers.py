@@ -113,7 +113,7 @@ def test_the_secret_of_a_discovered_login(target: str, host: str) -> None:
 )
 def test_one_line_for_several_products(target: str, ending: str, words: str) -> None:
     """`why` follows the product that has answered, or else the port that the Service has."""
-    snapshot = waiting_for_api(f"api/shop: no {ending}")
+    snapshot = waiting_for_api(f"app@api/shop: no {ending}")
     snapshot.manifest("Service", "api")["spec"]["ports"][0]["port"] = 3306
     gate = snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]
     gate["args"] = [target]

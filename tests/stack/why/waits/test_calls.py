@@ -138,6 +138,8 @@ REFUSAL = 'FATAL:  password authentication failed for user "app"'
         "AUTH failed: WRONGPASS invalid username-password pair or user is disabled.",
         "redis.exceptions.AuthenticationError: invalid username-password pair or user is disabled.",
         "NOAUTH Authentication required.",
+        "Error: P1000: Authentication failed against database server",
+        "psql: error: connection failed: fe_sendauth: no password supplied",
     ],
 )
 def test_a_refused_login(line: str, after: str) -> None:
@@ -153,6 +155,9 @@ def test_a_refused_login_shows_no_secret() -> None:
     text = ask(logging(json.dumps(record))).text
     assert "authentication failed" in text
     assert "hunter2" not in text
+    assert "tulip7" not in text
+    text = ask(logging("ReplyError: WRONGPASS { command: { args: [ 'tulip7' ] } }")).text
+    assert "WRONGPASS" in text
     assert "tulip7" not in text
 
 

@@ -6,10 +6,15 @@ from collections.abc import Iterator
 
 from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
 from service_precheck.catalogue.lookup import default_port, service_named
+from service_precheck.discovery.keys import key_named
 from service_precheck.stack.lint.connections.check import check_connection
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.injection import is_injected
-from service_precheck.stack.model.containers.discovered import guessed_targets, may_find_server
+from service_precheck.stack.model.containers.discovered import (
+    guessed_targets,
+    may_find_server,
+    unneeded_variables,
+)
 from service_precheck.stack.model.containers.gates import gate, has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.graphs import reachable
@@ -43,6 +48,9 @@ def check_empty_gate(container: ResolvedContainer, startup: Startup) -> Iterator
     """Yield a finding with the targets that an empty gate should have."""
     if container.where is not Where.INIT or not is_gate(container.spec):
         return
+    annotations = container.workload.template.metadata.annotations
+    if is_injected(container.spec) and opening_reason(annotations.get(OPEN, "")):
+        return
     if _requires_absent_server(container):
         problem = "its gate will exit with an error, because auto#required finds no server"
         written = " and ".join(_missing_targets(container.workload, startup)) or "the servers"
@@ -53,6 +61,7 @@ def check_empty_gate(container: ResolvedContainer, startup: Startup) -> Iterator
         return
     targets = _missing_targets(container.workload, startup)
     if not targets:
+        yield from _check_hidden_addresses(container)
         return
     used = " and ".join(f"{edge.address} ({edge.evidence})" for edge in targets.values())
     problem = f"its gate waits for nothing, but the pod uses {used}"
@@ -62,6 +71,18 @@ def check_empty_gate(container: ResolvedContainer, startup: Startup) -> Iterator
         if source := _source_of_variables(container, len(targets)):
             remedy = f"copy env and envFrom from {source} to {container.name}, or {remedy}"
     yield Finding(Level.WARNING, Rule.EMPTY, container.workload, problem, remedy)
+
+
+def _check_hidden_addresses(container: ResolvedContainer) -> Iterator[Finding]:
+    """Yield a warning if a gate lacks a variable like `DATABASE_URL`, whose value is unknown."""
+    for other in resolved_containers(container.workload, container.stack):
+        keys = (key_named(name) for name in other.declarations if other.reveal(name) is None)
+        names = [key.name for key in keys if key.is_address and key.names_backing_service]
+        if names and other.where is Where.MAIN and not is_injected(container.spec):
+            problem = f"its gate waits for nothing, but {other.name} has {' and '.join(names)}"
+            remedy = f"copy env and envFrom from {other.name} to {container.name}"
+            yield Finding(Level.WARNING, Rule.EMPTY, container.workload, problem, remedy)
+            return
 
 
 def _requires_absent_server(container: ResolvedContainer) -> bool:
@@ -75,12 +96,9 @@ def _requires_absent_server(container: ResolvedContainer) -> bool:
 def _is_empty_by_accident(container: ResolvedContainer) -> bool:
     """Return False if a gate may have a target, or if the user has chosen not to wait."""
     annotations, auto = container.workload.template.metadata.annotations, gate(container).auto
-    if is_injected(container.spec):
-        if opening_reason(annotations.get(OPEN, "")):
-            return False
-        if not annotations.get(WAIT_FOR):
-            # The Component adds its gate for the label alone.
-            return True
+    if is_injected(container.spec) and not annotations.get(WAIT_FOR):
+        # The Component adds its gate for the label alone.
+        return True
     if auto is None or auto[OPTIONAL] or not _finds_nothing(container):
         return False
     return not may_find_server(auto.without(IGNORE), container)
@@ -92,7 +110,10 @@ def _missing_targets(workload: Workload, startup: Startup) -> dict[str, Edge]:
     gated = (edge for edge in wait_edges(workload, stack) if edge.wait and edge.wait.is_gate)
     covered = {_destination(edge, stack) for edge in gated}
     places = {container.name: where for container, where in workload.containers.items()}
+    containers = resolved_containers(workload, stack)
+    unneeded = {name for container in containers for name in unneeded_variables(container)}
     edges = [edge for edge in address_edges(workload, stack) if edge.is_sure]
+    edges = [edge for edge in edges if edge.evidence.name not in unneeded]
     # The application's own settings come first, and among them those with a port.
     edges.sort(key=lambda edge: (places[edge.evidence.container] is Where.INIT, not edge.port))
     targets = {}

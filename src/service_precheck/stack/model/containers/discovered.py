@@ -2,27 +2,26 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from contextlib import suppress
 
 from service_precheck.discovery.formats import settings_in
 from service_precheck.discovery.keys import Meaning, key_named
 from service_precheck.discovery.named import server_named
-from service_precheck.discovery.values import Skip
+from service_precheck.discovery.placeholders import has_reference
+from service_precheck.discovery.values import Skip, Unneeded
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.targets.auto import FILE, LOGIN
+from service_precheck.targets.auto import FILE, LOGIN, merged
 from service_precheck.targets.building.auto_targets import discover
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Target
 
 from .resolved import ResolvedContainer, as_started
+from .secrets import revealed
 
 # Discovery cannot read this value, so it does not assume a default port in its place.
 _UNKNOWN = "$(UNKNOWN)"
-# Kubernetes or Flux may replace these with values that the manifests lack.
-_PLACEHOLDER = re.compile(r"\$[({][A-Z_]")
 
 
 def guessed_targets(
@@ -51,12 +50,28 @@ def may_find_server(auto: Target, gate: ResolvedContainer) -> bool:
         # A field of the pod is a server only under a name such as `REDIS_HOST`.
         is_field = variable.value_from and not variable.source
         value = "field" if is_field else gate.reveal(name)
+        if value is None and _is_empty_password(gate, name):
+            continue
         if value is None:
             return True
         settings[name] = as_started(value, gate.links | settings)
-    if any(_PLACEHOLDER.search(value) for value in settings.values()):
+    # Kubernetes or Flux may replace a reference with a value that the manifests lack.
+    if any(map(has_reference, settings.values())):
         return True
     return bool(discover(settings, auto.without(LOGIN), (), gate.workload.pod_names).targets)
+
+
+def _is_empty_password(gate: ResolvedContainer, name: str) -> bool:
+    """Return True for an empty password in a Secret. Whatever fills it, it is not a server."""
+    value = gate.environment.get(name, "")
+    is_empty = not isinstance(value, str) and revealed(value) == ""
+    return is_empty and key_named(name).meaning is Meaning.CREDENTIAL
+
+
+def unneeded_variables(container: ResolvedContainer) -> set[str]:
+    """Return the addresses that `auto` would rule out, as it does beside `REDIS_ENABLED=false`."""
+    found = discover(_variables(container), merged(()), (), container.workload.pod_names)
+    return {name for name, reason in found.skipped.items() if isinstance(reason, Unneeded)}
 
 
 def _variables(gate: ResolvedContainer) -> dict[str, str]:

@@ -255,6 +255,9 @@ class _Reader:
         urls = tuple(url for template in incomplete for url in _hidden_url(template, variables))
         nodes = (*targets, *partial)
         auto = merged(nodes) if any(map(is_auto, nodes)) else None
+        if auto:
+            # The options of several `auto` may contradict each other.
+            errors += auto.scheme.errors(auto)
         targets, partly_known = self._written(targets), self._written(partial)
         return GateCall(options, targets, tuple(errors), unknown, partly_known, skipped, urls, auto)
 

@@ -67,6 +67,7 @@ _REFUSED_LOGIN = re.compile(
     r"(?:password|SASL) authentication failed|Access denied for user \\?'"
     r"|\b(?:WRONGPASS|NOAUTH|ERR invalid password)\b|invalid username-password pair"
     r"|redis\.exceptions\.AuthenticationError"
+    r"|Authentication failed against (?:the )?database server|no password supplied"
 )
 _CONNECTED = re.compile(r"(?<!not )\bconnected to|connection established", re.IGNORECASE)
 # After one of these, an earlier failure to connect is not the program's problem.
@@ -236,8 +237,9 @@ def fails_to_connect(log: str) -> bool:
 def refused_login(log: str) -> str:
     """Return the last line about a refused login, or "" if the program has connected since."""
     for line in reversed(list(_without_hidden_secrets(_lines(_readable_log(log))))):
-        if _REFUSED_LOGIN.search(line[:MAX_LINE_LENGTH]):
-            return line.strip()
+        if refusal := _REFUSED_LOGIN.search(line[:MAX_LINE_LENGTH]):
+            # An object after the message may have the command AUTH with its arguments.
+            return (line[: refusal.end()] + line[refusal.end() :].partition("{")[0]).strip()
         if _CONNECTED.search(line[:MAX_LINE_LENGTH]):
             break
     return ""
