@@ -156,7 +156,19 @@ def test_a_refused_login_shows_no_secret() -> None:
     assert "authentication failed" in text
     assert "hunter2" not in text
     assert "tulip7" not in text
-    text = ask(logging("ReplyError: WRONGPASS { command: { args: [ 'tulip7' ] } }")).text
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "ReplyError: WRONGPASS { command: { args: [ 'tulip7' ] } }",
+        "{ command: { name: 'auth', args: [ 'tulip7' ] }, message: 'WRONGPASS' }",
+        "WRONGPASS for redis://app:tulip7{9x@cache:6379",
+    ],
+)
+def test_a_refused_login_with_braces(line: str) -> None:
+    """A client may print the refused command, and a password may contain a brace."""
+    text = ask(logging(line)).text
     assert "WRONGPASS" in text
     assert "tulip7" not in text
 

@@ -237,12 +237,17 @@ def fails_to_connect(log: str) -> bool:
 def refused_login(log: str) -> str:
     """Return the last line about a refused login, or "" if the program has connected since."""
     for line in reversed(list(_without_hidden_secrets(_lines(_readable_log(log))))):
-        if refusal := _REFUSED_LOGIN.search(line[:MAX_LINE_LENGTH]):
-            # An object after the message may have the command AUTH with its arguments.
-            return (line[: refusal.end()] + line[refusal.end() :].partition("{")[0]).strip()
+        if _REFUSED_LOGIN.search(line[:MAX_LINE_LENGTH]):
+            return line.strip()
         if _CONNECTED.search(line[:MAX_LINE_LENGTH]):
             break
     return ""
+
+
+def without_objects(quote: str) -> str:
+    """Return only the refusal in a masked line. An object in it may have the arguments of AUTH."""
+    parts = re.split(r"[][{}]", quote)
+    return next(filter(_REFUSED_LOGIN.search, parts), parts[0]).strip()
 
 
 def _lines(log: str) -> list[str]:

@@ -25,7 +25,12 @@ from service_precheck.stack.model.objects.routers import GatewayRoute, Ingress, 
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH, times
-from service_precheck.stack.why.logs.quotes import fails_to_connect, last_message, refused_login
+from service_precheck.stack.why.logs.quotes import (
+    fails_to_connect,
+    last_message,
+    refused_login,
+    without_objects,
+)
 from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import (
@@ -101,7 +106,7 @@ def _refusals(cluster: Cluster, workloads: list[Workload]) -> Iterator[str]:
                 recent = cluster.requests.log(container, since=cluster.now - RECENT_SECONDS)
                 line = refused_login(recent)
             if line:
-                yield _quote(container, line)
+                yield _quote(container, without_objects(container.quoted([line])[0]))
 
 
 def _is_backing_service(container: LiveContainer) -> bool:
