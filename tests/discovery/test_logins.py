@@ -55,6 +55,8 @@ LOGINS = {
     "CLICKHOUSE_URL=http://olap:8123/shop | CLICKHOUSE_USER=app | CLICKHOUSE_PASSWORD=pw":
         "clickhouse://app:pw@olap:8123/shop",
     "STATE_DB_URL=db:5432/shop?a=b | STATE_DB_USER=app | STATE_DB_PASSWORD=pw": SHOP,
+    "DB_URL=db:3306/shop?createDatabaseIfNotExist=true | DB_USER=app | DB_PASSWORD=pw":
+        "mysql://app:pw@db:3306/",
     "NATS_URL=nats://app:pw@bus": "nats://app:pw@bus:4222/",
     # A string that the drivers of .NET for both PostgreSQL and MySQL accept
     f"ConnectionStrings__Shop={DOTNET}": f"{SHOP} mysql://app:pw@db:3306/shop",

@@ -112,9 +112,13 @@ def _for_hosts(
 
 
 def _with_path(connection: Connection, value: str) -> Connection:
-    """Return a connection to PostgreSQL or MySQL with the database in `db:3306/shop`."""
+    """Return a connection to PostgreSQL or MySQL with the database in `db:3306/shop`.
+
+    A parameter such as `createDatabaseIfNotExist` may choose another database, or create this one.
+    """
     path = re.fullmatch(r"[^/?]+:\d+/([\w-]+)(\?.*)?", value)
-    if path and service_named(connection.scheme) in USUAL_DATABASES:
+    has_doubt = re.search(r"(?i)\?.*(database|dbname)", value)
+    if path and not has_doubt and service_named(connection.scheme) in USUAL_DATABASES:
         return connection._replace(database=path[1])
     return connection
 

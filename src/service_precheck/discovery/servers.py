@@ -82,7 +82,7 @@ def servers_for_auto(index: ServerIndex, name: str) -> list[Address]:
         return []
     if found and key.is_no_destination:
         raise Unneeded("its name shows that the application does not connect to it")
-    if found and _is_switched_off(settings, key):
+    if found and is_switched_off(settings, key):
         raise Unneeded("another setting switches it off")
     if is_expected and not found and has_reference(settings.values[name]):
         raise Skip(UNEXPANDED)
@@ -118,7 +118,7 @@ def _only_resembles_address(settings: Settings, key: Key, value: str) -> bool:
     return bool(service_named(value.lower()) and _partners(settings, key, "host"))
 
 
-def _is_switched_off(settings: Settings, key: Key) -> bool:
+def is_switched_off(settings: Settings, key: Key) -> bool:
     """Return True beside `REDIS_ENABLED=false` or `DB_TYPE=sqlite`."""
     # In `MEMCACHED_LOCATION`, the last word is an ending that we do not know.
     named = key if key.ending else key._replace(subject=key.words[:-1])
@@ -203,11 +203,7 @@ def _with_service(settings: Settings, key: Key, address: Address) -> Address:
 def _service_with_two_signs(key: Key, address: Address) -> KnownService | None:
     """Many things have a product in their name, so a host or a shared port is not enough."""
     by_host = backing_service_in(address.host.partition(".")[0])
-    if (
-        by_host
-        and by_host.category is Category.QUEUE
-        and key.category not in (None, Category.QUEUE)
-    ):
+    if by_host and by_host.category is Category.QUEUE and key.category is Category.DATABASE:
         # `DB_HOST=temporal-rw` is the database in which Temporal keeps its data.
         by_host = None
     by_port = _BY_SHARED_PORT.get(address.port or 0)

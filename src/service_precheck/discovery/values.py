@@ -29,7 +29,10 @@ MAX_ALTERNATIVES = 10
 UNREADABLE = "it is not an address that the gate can read"
 UNEXPANDED = "it has a placeholder, and the gate does not expand placeholders"
 # In `db:3306/shop?a=b`, these parameters would replace the server or the login.
-_OTHER_LOGIN = r"(?i)[?&]\w*(host|addr|server|service|socket|port|user|uid|pass|pwd)\w*="
+_OTHER_LOGIN = (
+    r"(?i)[?&;](host(addr|name)?|server(name)?|addr(ess)?|service|\w*socket|port(number)?"
+    r"|user(name)?|uid|pass\w*|pwd)="
+)
 _SOCKET = "it names a Unix socket"
 # These schemes do not show the protocol.
 _TLS_TRANSPORTS = ("tls", "ssl", "sasl_ssl")
@@ -242,8 +245,11 @@ def _in_list(value: str) -> list[Address]:
         raise Skip(_SOCKET)
     if value.startswith(('["', "['")):
         value = re.sub("[\"']", "", value[1:-1])
-    if "@" not in value and not re.search(_OTHER_LOGIN, value):
-        value = value.partition("?")[0]
+    hosts, _, query = value.partition("?")
+    if query and "@" not in value and "=" not in hosts:
+        if re.search(_OTHER_LOGIN, f"?{query}"):
+            raise Skip(UNREADABLE)
+        value = hosts
     # The options of StackExchange.Redis follow its hosts.
     parts = list(takewhile(lambda part: "=" not in part, map(str.strip, re.split("[,;]", value))))
     if any("@" in part for part in parts):
