@@ -114,6 +114,7 @@ def test_values_that_lint_can_see() -> None:
         worker("auto#optional"),
         worker("auto#ignore=mq", BROKER_URL=URL),
         annotated(app(workload("web"), AMQP_HOST="mq", AMQP_ENABLED="false"), "auto"),
+        app(workload("web", "auto"), REDIS_URL=FROM_SECRET, REDIS_ENABLED="false"),
         app(workload("web", "auto"), AMQP_HOST="mq", AMQP_ENABLED="false"),
         annotated(app(workload("web"), API_URL="http://api:8080"), "auto"),
         annotated(app(workload("web"), "amqp://mq:5673"), "auto"),

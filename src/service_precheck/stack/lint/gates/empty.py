@@ -13,7 +13,7 @@ from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.model.containers.discovered import (
     guessed_targets,
     may_find_server,
-    unneeded_variables,
+    switched_off_variables,
 )
 from service_precheck.stack.model.containers.gates import gate, has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
@@ -76,7 +76,8 @@ def check_empty_gate(container: ResolvedContainer, startup: Startup) -> Iterator
 def _check_hidden_addresses(container: ResolvedContainer) -> Iterator[Finding]:
     """Yield a warning if a gate lacks a variable like `DATABASE_URL`, whose value is unknown."""
     for other in resolved_containers(container.workload, container.stack):
-        keys = (key_named(name) for name in other.declarations if other.reveal(name) is None)
+        used = sorted(other.declarations.keys() - switched_off_variables(other))
+        keys = (key_named(name) for name in used if other.reveal(name) is None)
         names = [key.name for key in keys if key.is_address and key.names_backing_service]
         if names and other.where is Where.MAIN and not is_injected(container.spec):
             problem = f"its gate waits for nothing, but {other.name} has {' and '.join(names)}"
@@ -111,7 +112,7 @@ def _missing_targets(workload: Workload, startup: Startup) -> dict[str, Edge]:
     covered = {_destination(edge, stack) for edge in gated}
     places = {container.name: where for container, where in workload.containers.items()}
     containers = resolved_containers(workload, stack)
-    unneeded = {name for container in containers for name in unneeded_variables(container)}
+    unneeded = {name for container in containers for name in switched_off_variables(container)}
     edges = [edge for edge in address_edges(workload, stack) if edge.is_sure]
     edges = [edge for edge in edges if edge.evidence.name not in unneeded]
     # The application's own settings come first, and among them those with a port.

@@ -9,10 +9,12 @@ from service_precheck.discovery.formats import settings_in
 from service_precheck.discovery.keys import Meaning, key_named
 from service_precheck.discovery.named import server_named
 from service_precheck.discovery.placeholders import has_reference
-from service_precheck.discovery.values import Skip, Unneeded
+from service_precheck.discovery.servers import is_switched_off
+from service_precheck.discovery.settings import Settings
+from service_precheck.discovery.values import Skip
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.targets.auto import FILE, LOGIN, merged
+from service_precheck.targets.auto import FILE, LOGIN
 from service_precheck.targets.building.auto_targets import discover
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Target
@@ -68,10 +70,10 @@ def _is_empty_password(gate: ResolvedContainer, name: str) -> bool:
     return is_empty and key_named(name).meaning is Meaning.CREDENTIAL
 
 
-def unneeded_variables(container: ResolvedContainer) -> set[str]:
-    """Return the addresses that `auto` would rule out, as it does beside `REDIS_ENABLED=false`."""
-    found = discover(_variables(container), merged(()), (), container.workload.pod_names)
-    return {name for name, reason in found.skipped.items() if isinstance(reason, Unneeded)}
+def switched_off_variables(container: ResolvedContainer) -> set[str]:
+    """Return the variables of the servers beside a setting such as `REDIS_ENABLED=false`."""
+    settings = Settings(_variables(container))
+    return {name for name in settings.values if is_switched_off(settings, key_named(name))}
 
 
 def _variables(gate: ResolvedContainer) -> dict[str, str]:
