@@ -76,17 +76,16 @@ def test_logs(story: Namespace) -> None:
 
 
 def test_failover(story: Namespace) -> None:
-    """If you delete the pod of the active name node, the other name node takes over.
+    """If you delete the pod of the active name node, the file that the Job wrote stays readable.
 
-    The file that the Job wrote stays readable. The pod that replaces the deleted one becomes the
-    standby.
+    The new pod may start before ZooKeeper ends the old one's session, and so win the election.
     """
     assert hdfs(story, "haadmin", "-getServiceState", "nn0") == "active\n"
     story.kubectl("delete", "pod", "namenode-0")
     assert hdfs(story, "dfs", "-cat", "/told") == CONTENT
-    assert hdfs(story, "haadmin", "-getServiceState", "nn1") == "active\n"
     story.wait_ready(TIMEOUT_SECONDS)
-    assert hdfs(story, "haadmin", "-getServiceState", "nn0") == "standby\n"
+    states = {hdfs(story, "haadmin", "-getServiceState", name) for name in ("nn0", "nn1")}
+    assert states == {"active\n", "standby\n"}
     assert set(story.restarts().values()) == {0}
 
 
