@@ -11,6 +11,7 @@ from harness.cluster.helpers import (
     Object,
     expected_log,
     gate_result,
+    new,
     ready_since,
 )
 
@@ -76,16 +77,21 @@ def test_logs(story: Namespace) -> None:
 
 
 def test_failover(story: Namespace) -> None:
-    """If you delete the pod of the active name node, the file that the Job wrote stays readable.
+    """If you delete the pod of the active name node, the other name node takes over.
 
-    The new pod may start before ZooKeeper ends the old one's session, and so win the election.
+    The file that the Job wrote stays readable. The pod that replaces the deleted one becomes the
+    standby.
     """
     assert hdfs(story, "haadmin", "-getServiceState", "nn0") == "active\n"
+    # A new pod that starts before ZooKeeper ends the old one's session can win the election.
+    story.apply(new("ResourceQuota", "no-new-pods", spec={"hard": {"pods": "0"}}))
+    story.kubectl("wait", "quota/no-new-pods", "--for=jsonpath={.status.hard.pods}=0")
     story.kubectl("delete", "pod", "namenode-0")
     assert hdfs(story, "dfs", "-cat", "/told") == CONTENT
+    assert hdfs(story, "haadmin", "-getServiceState", "nn1") == "active\n"
+    story.kubectl("delete", "quota", "no-new-pods")
     story.wait_ready(TIMEOUT_SECONDS)
-    states = {hdfs(story, "haadmin", "-getServiceState", name) for name in ("nn0", "nn1")}
-    assert states == {"active\n", "standby\n"}
+    assert hdfs(story, "haadmin", "-getServiceState", "nn0") == "standby\n"
     assert set(story.restarts().values()) == {0}
 
 
