@@ -102,8 +102,10 @@ class ChangeFilter:
 
     def _reason(self, node: Node) -> Reason:
         if isinstance(node, Leaf):
-            return node.cause(), node.verdict.urgent_hint if node.verdict else ""
-        if not node.products:
-            return node.cause(), ""
-        state = self._tree.state(node)
-        return state.cause, state.verdict.urgent_hint if state.verdict else ""
+            cause, verdict = node.cause(), node.verdict
+        elif node.products:
+            state = self._tree.state(node)
+            cause, verdict = state.cause, state.verdict
+        else:
+            cause, verdict = node.cause(), None
+        return cause, verdict.urgent_hint if verdict else ""

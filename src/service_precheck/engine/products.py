@@ -5,6 +5,7 @@ its verdict counts. Until then, one sentence names them all.
 """
 
 from collections.abc import Sequence
+from enum import IntEnum, auto
 
 from service_precheck.core.causes import LOOKUP_CAUSES, NOT_REACHED, Cause
 
@@ -12,14 +13,26 @@ from .state import State
 
 # Something has accepted the connection, but it may be another product.
 _UNRECOGNISED = (Cause.CLOSED_EARLY, Cause.NO_REPLY, Cause.PROTOCOL)
-_NOT_ANSWERED = {*LOOKUP_CAUSES, *NOT_REACHED, *_UNRECOGNISED, Cause.LOCAL}
+_NO_CONNECTION = {*LOOKUP_CAUSES, *NOT_REACHED, Cause.LOCAL}
+
+
+class _Evidence(IntEnum):
+    """How much a member's verdict shows about the server, from the least to the most."""
+
+    NO_VERDICT = auto()
+    NOT_REACHED = auto()
+    # A Service refuses the connections to its own port, and drops those to other ports.
+    REFUSED = auto()
+    UNRECOGNISED = auto()
+    ANSWERED = auto()
+    READY = auto()
 
 
 def combined(products: Sequence[str], members: Sequence[State]) -> State:
     """Return the state of the member that shows the most, with a verdict on the whole server."""
-    product, member = min(zip(products, members, strict=True), key=lambda pair: _rank(pair[1]))
+    product, member = max(zip(products, members, strict=True), key=lambda pair: _evidence(pair[1]))
     verdict = member.verdict
-    if verdict and verdict.cause not in _NOT_ANSWERED:
+    if verdict and _evidence(member) >= _Evidence.ANSWERED:
         # Without a login and without a demand for one, the reply may be in any protocol.
         is_product = verdict.login_required or not verdict.login_unchecked
         seen = f"{product}: {verdict.seen}" if is_product else verdict.seen
@@ -36,16 +49,14 @@ def combined(products: Sequence[str], members: Sequence[State]) -> State:
     return member.replace(verdict=verdict, host=hosts)
 
 
-def _rank(member: State) -> int:
-    """Return a lower number for a member that shows more about the server."""
-    if member.ready:
-        return 0
+def _evidence(member: State) -> _Evidence:
     if member.verdict is None:
-        return 5
+        return _Evidence.NO_VERDICT
     cause = member.verdict.cause
-    if cause not in _NOT_ANSWERED:
-        return 1
+    if member.ready:
+        return _Evidence.READY
     if cause in _UNRECOGNISED:
-        return 2
-    # A Service refuses the connections to its own port, and drops those to other ports.
-    return 3 if cause is Cause.REFUSED else 4
+        return _Evidence.UNRECOGNISED
+    if cause is Cause.REFUSED:
+        return _Evidence.REFUSED
+    return _Evidence.NOT_REACHED if cause in _NO_CONNECTION else _Evidence.ANSWERED

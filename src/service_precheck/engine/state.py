@@ -172,11 +172,16 @@ def starts_anyway_in(
 
     Return None if it never does, or if its `timeout` comes first.
     """
-    blocked = blocking(states)
-    limits = [state.skip_after for state in blocked if state.skip_after is not None]
-    if not blocked or len(limits) < len(blocked) or (timeout and timeout < max(limits)):
+    limit = latest([state.skip_after for state in blocking(states)])
+    if limit is None or (timeout is not None and timeout < limit):
         return None
-    return max(0.0, max(limits) - waited)
+    return max(0.0, limit - waited)
+
+
+def latest(times: list[float | None]) -> float | None:
+    """Return the last of some times. None means never, and is also the result for no times."""
+    known = [time for time in times if time is not None]
+    return max(known, default=None) if len(known) == len(times) else None
 
 
 def unready_optional(states: tuple[State, ...]) -> list[State]:
@@ -191,8 +196,10 @@ def unchecked_logins(states: tuple[State, ...]) -> list[State]:
 
 def warnings(state: State) -> list[str]:
     """Return the warnings of a dependency and of its members, each once."""
-    own = [state.verdict.warning] if state.verdict and state.verdict.warning else []
-    return list(dict.fromkeys([*own, *(text for part in state.members for text in warnings(part))]))
+    texts = [state.verdict.warning] if state.verdict and state.verdict.warning else []
+    for member in state.members:
+        texts += warnings(member)
+    return list(dict.fromkeys(texts))
 
 
 def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verdict | None:

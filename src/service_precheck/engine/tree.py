@@ -21,7 +21,7 @@ from service_precheck.targets.target import OPTIONAL, Target
 from . import products
 from .plan import LeafPlan, NodePlan, Value
 from .session import AttemptSummary
-from .state import State, group_verdict
+from .state import State, group_verdict, latest
 
 # The effect of `not(...)`.
 _OPPOSITE = {Value.READY: Value.GONE, Value.GONE: Value.READY, Value.UNPROVEN: Value.UNPROVEN}
@@ -148,16 +148,16 @@ class Leaf(_BaseNode):
         """Return True if the leaf may be skipped, and time is up or waiting cannot help."""
         if self.overdue:
             return True
-        if self.verdict is None:
-            return False
         verdict = self.verdict
-        # The mesh's proxy may start only after the gate, and the gate may lack a driver.
-        is_own_limit = verdict.cause is Cause.MESH or (
-            verdict.final and verdict.cause is Cause.LOCAL
-        )
-        if self.plan.is_guess and is_own_limit:
+        if verdict is None:
+            return False
+        # The mesh's proxy may start only after the gate.
+        awaits_mesh = verdict.cause is Cause.MESH
+        lacks_driver = verdict.final and verdict.cause is Cause.LOCAL
+        if self.plan.is_guess and (awaits_mesh or lacks_driver):
             return True
-        return self.plan.skippable and (verdict.final or self.plan.target.unusable is not None)
+        is_hopeless = verdict.final or self.plan.target.unusable is not None
+        return self.plan.skippable and is_hopeless
 
     def outlook(self, ignore_deadline: bool) -> Outlook:
         """Return the values that this node can still get while the gate waits for it."""
@@ -448,11 +448,12 @@ class Tree:
         """Return when a deadline skips a node, or the last of its blocking members."""
         if node.deadline is not None and not node.plan.skippable:
             return None
-        members = node.members if isinstance(node, Branch) else ()
-        limits = [self._skip_after(member) for member in members if member.blocks]
-        of_members = None if None in limits else max(filter(None, limits), default=None)
-        own = None if node.deadline is None else node.deadline - self._begun
-        return min(filter(None, (own, of_members)), default=None)
+        limits = [] if node.deadline is None else [node.deadline - self._begun]
+        if isinstance(node, Branch):
+            of_members = latest([self._skip_after(part) for part in node.members if part.blocks])
+            if of_members is not None:
+                limits.append(of_members)
+        return min(limits, default=None)
 
     def _retry_in(self, leaf: Leaf) -> float | None:
         """Return the seconds until the next attempt, or None if the leaf does not wait for one."""

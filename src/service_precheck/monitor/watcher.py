@@ -307,7 +307,8 @@ class Watcher:
             last_good=checked if probed == Condition.UP else before.last_good,
         )
         # If PostgreSQL has answered, the probes of MySQL's port do not count.
-        if not state.products or (state.verdict and state.verdict.cause == verdict.cause):
+        is_reported = state.verdict is not None and state.verdict.cause == verdict.cause
+        if is_reported or not state.products:
             after = replace(
                 after,
                 probes=before.probes + 1,

@@ -100,12 +100,8 @@ def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> V
     reply = _ask(anonymous, attempt)
     accepts_other_protocol = not (inference.is_demanding or wants_tls(target) or _is_mysql(attempt))
     is_silent = reply.cause is Cause.NO_REPLY and not any(attempt.greetings)
-    if (
-        accepts_other_protocol
-        and is_silent
-        and inference.assumed_product
-        and _reacts(target, attempt)
-    ):
+    may_be_other_product = accepts_other_protocol and bool(inference.assumed_product)
+    if may_be_other_product and is_silent and _reacts(target, attempt):
         return _of_other_protocol(target, ready(reply.seen))
     if accepts_other_protocol and reply.cause in _FOREIGN:
         answer = lenient.probe(anonymous, attempt)

@@ -94,9 +94,8 @@ class JsonLines:
         self.wake = now + REMINDER_SECONDS
         states, waited = self._gate.states(), self._gate.waited()
         left = starts_anyway_in(states, waited, self._gate.settings.timeout)
-        self._event(
-            "waiting", **_blocking(states, waited), starts_anyway_in=left and round(left, 3)
-        )
+        rounded = None if left is None else round(left, 3)
+        self._event("waiting", **_blocking(states, waited), starts_anyway_in=rounded)
 
     def end(self, outcome: Outcome) -> None:
         signals.before_exit.remove(self._ended_by)

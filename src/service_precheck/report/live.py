@@ -95,10 +95,8 @@ class Live:
             return
         before = time.thread_time()
         states, height = self._gate.states(), self._display.size().lines
-        table, below = (
-            self._table(states, self._gate.waited()),
-            self._hints(states) + self._remarks(states),
-        )
+        table = self._table(states, self._gate.waited())
+        below = self._hints(states) + self._remarks(states)
         self._display.draw(table.frame(height, self._gate.settings.timeout, below))
         pause = max(MIN_FRAME_SECONDS, (time.thread_time() - before) / MAX_CPU_SHARE)
         self._due = clock.monotonic() + pause

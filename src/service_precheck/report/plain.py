@@ -11,7 +11,7 @@ import math
 from service_precheck.core.causes import Cause
 from service_precheck.core.text import seconds
 from service_precheck.engine.reports import Progress
-from service_precheck.engine.state import Outcome, State, blocking, starts_anyway_in
+from service_precheck.engine.state import Outcome, State, blocking, starts_anyway_in, warnings
 from service_precheck.system import clock, signals
 
 from . import suffix
@@ -79,9 +79,10 @@ class Plain:
         # no line for a group or an expired timeout.
         if not self.verbose or state.members or state.failed or state.skipped:
             self._explain([f"{word(state)}: {log_line(state, brief=True)}"], [state])
-        if state.verdict and state.verdict.warning and state.verdict.warning not in self._warnings:
-            self._warnings.add(state.verdict.warning)
-            self._lines(f"  warning: {suffix.defused(state.verdict.warning)}")
+        for warning in warnings(state):
+            if warning not in self._warnings:
+                self._warnings.add(warning)
+                self._lines(f"  warning: {suffix.defused(warning)}")
         if _urgent_hint(state) or state.cause in URGENT_CAUSES or state.skipped:
             self._lines(*self._hints([state]))
 

@@ -22,7 +22,7 @@ class _Pattern(Option[tuple[str, ...]]):
 
 LOGIN = Option("login", FLAG, "also log in to each server, with the application's settings", False)
 REQUIRED = Option(
-    "required", FLAG, "never start without one of the servers, and fail if there are none", False
+    "required", FLAG, "wait for all servers without a timeout, and fail if there are none", False
 )
 IGNORE = _Pattern(
     "ignore", TEXT, "a variable, HOST or HOST:PORT to drop; * is a wildcard", many=True

@@ -75,11 +75,13 @@ def check_empty_gate(container: ResolvedContainer, startup: Startup) -> Iterator
 
 def _check_hidden_addresses(container: ResolvedContainer) -> Iterator[Finding]:
     """Yield a warning if a gate lacks a variable like `DATABASE_URL`, whose value is unknown."""
+    if is_injected(container.spec):
+        return
     for other in resolved_containers(container.workload, container.stack):
         used = sorted(other.declarations.keys() - switched_off_variables(other))
-        keys = (key_named(name) for name in used if other.reveal(name) is None)
-        names = [key.name for key in keys if key.is_address and key.names_backing_service]
-        if names and other.where is Where.MAIN and not is_injected(container.spec):
+        hidden = (key_named(name) for name in used if other.reveal(name) is None)
+        names = [key.name for key in hidden if key.is_address and key.names_backing_service]
+        if names and other.where is Where.MAIN:
             problem = f"its gate waits for nothing, but {other.name} has {' and '.join(names)}"
             remedy = f"copy env and envFrom from {other.name} to {container.name}"
             yield Finding(Level.WARNING, Rule.EMPTY, container.workload, problem, remedy)
