@@ -152,3 +152,14 @@ print(*(request.result for request in health.request_recorder().tally().recent))
 """
     done = DjangoProject(tmp_path).shell(script)
     assert done.stdout.split() == 2 * ["ok", "ok", "failed", "failed"], done.stderr
+
+
+def test_a_required_server_that_is_missing(tmp_path: Path) -> None:
+    """The command exits with status 2. The monitor raises the error only when it starts."""
+    project = DjangoProject(tmp_path, PRECHECK={"targets": ["auto#required"]})
+    done = project.manage("precheck")
+    assert done.status == 2
+    assert "auto#required found no database" in done.stderr
+    done = project.shell("health.states()\nprint('imported', flush=True)\nhealth.start()")
+    assert "imported" in done.stdout
+    assert "auto#required found no database" in done.stderr
