@@ -81,11 +81,11 @@ def main() -> int:
 def parts() -> dict[str, str]:
     """Return the versions of the programs in the cluster."""
     versions = {}
-    programs = {"Kubernetes": str(BIN / "kubelet"), "containerd": "containerd", "runc": "runc"}
+    programs = {"Kubernetes": str(BIN / "kubelet"), "runc": "runc"}
     for name, program in programs.items():
         result = subprocess.run([program, "--version"], capture_output=True, text=True, check=True)
         versions[name] = result.stdout.splitlines()[0].removeprefix(name).strip()
-    for name, program in (("CoreDNS", "coredns"), ("etcd", "etcd")):
+    for name, program in (("CoreDNS", "coredns"), ("etcd", "etcd"), ("containerd", "containerd")):
         versions[name] = (BIN / program).resolve().name.rpartition("-")[2]
     return versions
 

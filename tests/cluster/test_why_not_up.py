@@ -14,6 +14,7 @@ from harness.cluster.helpers import Namespace, Object, new, until
 from harness.cluster.policy import annotated, through_component
 from harness.cluster.workloads import OURS, PROBE, job, server, template, workload
 from tools.cluster.daemons import nodes
+from tools.cluster.settings import BIN
 
 pytestmark = [pytest.mark.timeout(400)]
 
@@ -59,7 +60,7 @@ def test_a_gate_that_waits_again(namespace: Namespace) -> None:
     until(lambda: len(namespace.pods()) == 1, namespace.problems)
     pod = namespace.get("pod", "shop")
     (node,) = (node for node in nodes() if node.name == pod["spec"]["nodeName"])
-    ctr = ("ctr", f"--address={node.socket}", "--namespace=k8s.io")
+    ctr = (str(BIN / "ctr"), f"--address={node.socket}", "--namespace=k8s.io")
     labels = (
         f'labels."io.kubernetes.pod.uid"=={pod["metadata"]["uid"]},'
         'labels."io.cri-containerd.kind"==sandbox'

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from service_precheck.core.project import DEFAULT_IMAGE, IMAGE, IS_PUBLISHED
 from tools import cgroups
+from tools.servers.golang import CONTAINERD_PROGRAMS
 
 from . import images
 from .daemons import nodes
@@ -34,8 +35,9 @@ UNSHARE = "unshare --pid --fork --kill-child --mount --mount-proc --net --propag
 PROGRAMS = (
     *("etcd", "coredns", "kube-apiserver", "kube-controller-manager", "kube-scheduler"),
     *("kubelet", "kube-proxy", "kubectl"),
+    *CONTAINERD_PROGRAMS,
 )
-TOOLS = ("containerd", "ctr", "runc", "nft", "conntrack", "ip", "nsenter", "unshare", "busybox")
+TOOLS = ("runc", "nft", "conntrack", "ip", "nsenter", "unshare", "busybox")
 
 
 def missing() -> str:

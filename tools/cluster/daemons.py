@@ -86,7 +86,7 @@ def api_server() -> list[str]:
     if HAS_BETA_POLICY:
         program = [
             str(BIN / "kube-apiserver"),
-            "--feature-gates=MutatingAdmissionPolicy=true",
+            "--feature-gates=MutatingAdmissionPolicy=true,ImageVolume=true",
             "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
         ]
     return [
@@ -156,7 +156,7 @@ class Node:
 
     def containerd(self) -> list[str]:
         """Return the command line of containerd."""
-        return ["containerd", "--config", str(self.folder / "containerd.toml")]
+        return [str(BIN / "containerd"), "--config", str(self.folder / "containerd.toml")]
 
     def kubelet(self) -> list[str]:
         """Return the command line of the kubelet."""
@@ -225,6 +225,7 @@ conf_dir = "{self.folder}/cni"
             "cgroupRoot": f"/{control_group()}/{self.name}",
             "cgroupsPerQOS": True,
             "enforceNodeAllocatable": [],
+            "featureGates": {"ImageVolume": True},
             "failCgroupV1": False,
             "failSwapOn": False,
             "imageGCHighThresholdPercent": 100,

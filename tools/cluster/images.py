@@ -62,7 +62,7 @@ def add_name(node: Node, name: str, new: str) -> None:
 
 def _images(node: Node, *words: str) -> str:
     """Run `ctr images` on a node, and return its output."""
-    ctr = ["ctr", "--address", str(node.socket), "--namespace", "k8s.io", "images", *words]
+    ctr = [str(BIN / "ctr"), f"--address={node.socket}", "--namespace=k8s.io", "images", *words]
     # ctr waits forever if containerd has ended. So the kernel kills it when this process ends.
     ctr = ["setpriv", "--pdeathsig", "KILL", *ctr]
     return subprocess.run(ctr, check=True, capture_output=True, text=True).stdout

@@ -40,6 +40,7 @@ def cluster() -> None:
     debian.install(debian.BASE + debian.CLUSTER)
     golang.coredns()
     golang.etcd()
+    golang.containerd()
     conda.install(conda.BASE | conda.CLUSTER)
     golang.flux()
     golang.migrate()
@@ -67,6 +68,7 @@ def go() -> None:
     golang.etcd()
     golang.migrate()
     golang.nats()
+    golang.containerd()
     golang.flux()
     golang.miniflux()
 

@@ -82,7 +82,6 @@ SERVICES = (
 CLUSTER = (
     "busybox-static",
     "conntrack",
-    "containerd",
     "containernetworking-plugins",
     "ethtool",
     "mariadb-client-core",

@@ -21,6 +21,9 @@ COREDNS_PLUGINS = (
     *("autopath", "bind", "cache", "errors", "file", "forward", "health", "kubernetes"),
     *("loadbalance", "log", "loop", "metrics", "ready", "reload", "template"),
 )
+# Debian 12 has containerd 1.6, but image volumes need 2.1.
+CONTAINERD = "v2.2.3"
+CONTAINERD_PROGRAMS = ("containerd", "containerd-shim-runc-v2", "ctr")
 ETCD = "v3.6.6"
 MIGRATE = "v4.20.1"
 NATS = "v2.15.3"
@@ -57,6 +60,12 @@ UNOPTIMISED = "-gcflags=all=-N -l -dwarf=false"
 def coredns() -> None:
     """Build CoreDNS."""
     _build("coredns", COREDNS, "a few minutes", _coredns)
+
+
+def containerd() -> None:
+    """Build containerd, its shim for runc, and its client."""
+    for name in CONTAINERD_PROGRAMS:
+        _build(name, CONTAINERD, "up to two minutes", _containerd)
 
 
 def etcd() -> None:
@@ -115,6 +124,11 @@ def _coredns(go: str, work: Path, name: str) -> None:
         f'package main\n\n{plugins}import "{module}/coremain"\n\nfunc main() {{ coremain.Run() }}\n'
     )
     _run(go, work, "build", "-trimpath", "-ldflags", "-s -w", "-o", name)
+
+
+def _containerd(go: str, work: Path, name: str) -> None:
+    package = f"github.com/containerd/containerd/v2/cmd/{name}@{CONTAINERD}"
+    _run(go, work, "install", "-tags=no_btrfs,no_devmapper,no_zfs", package)
 
 
 def _migrate(go: str, work: Path, _: str) -> None:
