@@ -118,6 +118,22 @@ spec:
     - name: hasLittleMemory
       expression: |
         quantity(string(variables.app.?resources.limits.memory.orValue("20Mi"))).isLessThan(quantity("20Mi"))
+    # The lines of the annotation, without their comments. A # before NAME= starts an option.
+    - name: targets
+      expression: |
+        variables.annotations["service-precheck/wait-for"]
+          .findAll(r"(?m)^[ \t]*[^#\s](\S|[ \t]+[^#\s]|[ \t]+#[a-z-]+=)*")
+    # A path counts in #OPTION=PATH, in #OPTION=NAME=PATH, and in file://PATH.
+    - name: namesAppImage
+      expression: |
+        variables.annotations["service-precheck/wait-for"].contains("/app-image/") &&
+        variables.targets.exists(target, target.matches(r"(#[a-z-]+=([\w.-]+=)?|(^|[(,\s])file://)/app-image/"))
+    - name: mountsAppImage
+      expression: variables.app.?volumeMounts.orValue([]).exists(m, m.?mountPath.orValue("").matches("^/app-image(/|$)"))
+    # An image volume that fails would keep the gate from running, and so from opening.
+    - name: isOpen
+      expression: |
+        !variables.annotations[?"service-precheck/open"].orValue("").matches(r"(?i)^\s*(false|no|off|0|null|)\s*$")
   mutations:
     - patchType: JSONPatch
       jsonPatch:
@@ -158,6 +174,24 @@ spec:
                 "fieldRef": dyn({"fieldPath": "metadata.name"})
               }])})
             }}]
+    # The gate finds the application's files in /app-image. If the policy runs again, it replaces
+    # this volume, because a webhook may have changed the application's image.
+    - patchType: JSONPatch
+      jsonPatch:
+        expression: |
+          object.spec.volumes.transformList(i, v, v.name == "precheck-app-image",
+            JSONPatch{op: "remove", path: "/spec/volumes/" + string(i)}) +
+          (!variables.namesAppImage || variables.mountsAppImage || variables.isOpen ? [] : [
+            JSONPatch{op: "add", path: "/spec/volumes/-", value: {
+              "name": dyn("precheck-app-image"),
+              "image": dyn({
+                "reference": variables.app.?image.orValue(""),
+                "pullPolicy": variables.app.?imagePullPolicy.orValue("IfNotPresent")
+              })
+            }},
+            JSONPatch{op: "add", path: variables.gate + "/volumeMounts/-", value:
+              {"name": dyn("precheck-app-image"), "mountPath": dyn("/app-image"), "readOnly": dyn(true)}}
+          ])
     - patchType: JSONPatch
       jsonPatch:
         expression: |
