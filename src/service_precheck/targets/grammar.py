@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
 from service_precheck.system.environment import HAS_UNIX_SOCKETS
 
+from . import app_image
 from .building.tree import Builder
 from .building.variables import Variables
 from .groups import Group, GroupKind, Node, leaves, map_leaves
@@ -120,11 +121,14 @@ def check_files(node: Node) -> None:
     for target in leaves(node):
         if not HAS_UNIX_SOCKETS and (target.scheme.name == "unix" or target.has(UNIX_SOCKET)):
             raise invalid("the gate cannot use Unix sockets on Windows", "connect to a TCP port")
+        if target.scheme.name == "file":
+            app_image.require_mounted(target.path)
         for option in target.given_options:
-            if option.read_files is None:
-                continue
             try:
-                option.read_files(target)
+                if option.read_files:
+                    option.read_files(target)
+                else:
+                    app_image.check_option(option, target)
             except UsageError as error:
                 found = error.errors[0]._replace(option=option.name, part=f"#{option.name}=")
                 raise UsageError(*redacted([found], target.secrets)) from None

@@ -166,6 +166,7 @@ LINE = ValueKind("TEXT", _line)
 LINK = ValueKind("URL", _link)
 PATH = ValueKind("PATH", _text)
 SECRET_PATH = ValueKind("PATH", read_secret_path)
+NAMED_PATH_SHAPE = "NAME=PATH"
 # The name of an environment variable. The variable must be set before the first probe.
 VARIABLE = ValueKind("NAME", _text)
 FLAG = ValueKind("true|false", _flag, lambda value: "true" if value else "false")

@@ -18,7 +18,7 @@ from service_precheck.targets.options.security import (
     register_header_secrets,
 )
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import TEXT, ValueKind, read_secret_path
+from service_precheck.targets.values import NAMED_PATH_SHAPE, TEXT, ValueKind, read_secret_path
 
 # The characters that the name of a metadata entry may contain. See "Custom-Metadata" in gRPC's
 # PROTOCOL-HTTP2.md.
@@ -65,7 +65,7 @@ OPTIONS = (
     AUTHORITY,
     METADATA,
     METADATA_FILE.replace(
-        kind=ValueKind("NAME=PATH", _read_metadata_file),
+        kind=ValueKind(NAMED_PATH_SHAPE, _read_metadata_file),
         meaning="a metadata entry to send, with its value in a file",
     ),
     TOKEN_FILE,

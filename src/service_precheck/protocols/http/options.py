@@ -20,7 +20,14 @@ from service_precheck.targets.target import (
     enclosed,
     query_secrets,
 )
-from service_precheck.targets.values import SECRET_PATH, TEXT, ValueKind, choice, read_secret_path
+from service_precheck.targets.values import (
+    NAMED_PATH_SHAPE,
+    SECRET_PATH,
+    TEXT,
+    ValueKind,
+    choice,
+    read_secret_path,
+)
 
 # The names of other methods are case-sensitive.
 _METHODS = frozenset(("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"))
@@ -168,7 +175,7 @@ OPTIONS = (
     BODY_FILE,
     HEADER,
     security.HEADER_FILE.replace(
-        kind=ValueKind("NAME=PATH", _read_header_file),
+        kind=ValueKind(NAMED_PATH_SHAPE, _read_header_file),
         meaning="a header to send, with its value read from a file",
     ),
     *security.CREDENTIAL_OPTIONS,
