@@ -160,7 +160,8 @@ def migrations(tree: bytes) -> str:
     results = []
     with unpacked(files):
         for name, tool in BY_NAME.items():
-            option = f"migration-dir={name}" if tool.files else f"migration={tool.example_id}"
+            folder = "django/*/migrations" if name == "django" else name
+            option = f"migration-dir={folder}" if tool.files else f"migration={tool.example_id}"
             if tool.history is None:
                 option += "#on-unknown-revision=wait"
             target = grammar.parse(f"postgresql://app@db/shop#migration-tool={name}#{option}")

@@ -53,6 +53,10 @@ def _check_history(
     subject: str, tool: MigrationTool, history: History, needs: NeededMigrations
 ) -> str:
     skipped = set(filter(history.is_beyond, needs.baselines))
+    # Django records a squashed migration only at the end of the next `migrate`.
+    for squashed, originals in needs.replaced.items():
+        if originals and all(map(history.includes, originals)):
+            skipped.add(squashed)
     missing = [name for name in needs.ids if name not in skipped and not history.includes(name)]
     if not missing:
         return f"has {tool.name}'s migration {_listed(needs.ids[::-1])}"

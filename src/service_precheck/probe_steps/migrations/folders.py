@@ -1,21 +1,17 @@
-"""Find the migrations in a folder of the application. The functions raise UsageError."""
+"""Find the migrations in the folders of the application. The functions raise UsageError."""
 
 import os
 import re
-from dataclasses import dataclass
-from pathlib import PurePath
+from dataclasses import dataclass, field
 
-from service_precheck.core.errors import NotReady, invalid
+from service_precheck.core.errors import invalid
 from service_precheck.core.project import documentation
-from service_precheck.system.files import read_bytes
 
+from . import django
 from .alembic import Revision, read_revisions
 from .histories import VERSION, version_of
-from .tools import TOOLS, MigrationTool
-
-MAX_ENTRIES = 100_000
-MAX_FILE_BYTES = 1 << 25
-_MOUNT = "mount or copy the application's migrations there, before the gate starts"
+from .listing import MOUNT, files_below, matching_folders, read_source
+from .tools import ALEMBIC, DJANGO, TOOLS, MigrationTool
 
 
 @dataclass(frozen=True)
@@ -23,65 +19,59 @@ class MigrationFiles:
     """A tool's migrations in a folder: their `ids`, oldest first, or Alembic's `revisions`.
 
     baselines: those of the `ids` whose files run only in a new database.
+    replaced: the ids that each of Django's migrations replaces, which only a squashed one does.
     """
 
     tool: MigrationTool
     ids: tuple[str, ...] = ()
     revisions: tuple[Revision, ...] = ()
     baselines: tuple[str, ...] = ()
+    replaced: dict[str, tuple[str, ...]] = field(default_factory=dict)
 
 
-def read_folder(folder: str, tool: MigrationTool | None) -> MigrationFiles:
-    """Return the migrations in a folder, at least one. Without a `tool`, the files show it."""
-    paths = _list(folder)
-    if not paths:
-        raise invalid(f"the folder {folder} is empty", _MOUNT)
-    candidates = [tool] if tool else [candidate for candidate in TOOLS if candidate.files]
-    readings = [_read_as(candidate, folder, paths) for candidate in candidates]
+def read_folders(pattern: str, tool: MigrationTool | None) -> list[MigrationFiles]:
+    """Return the migrations in the folders that match a pattern. At least one must have some.
+
+    They all belong to one tool. Without a `tool`, the files show it.
+    """
+    listings = {folder: files_below(folder) for folder in matching_folders(pattern)}
+    if not any(listings.values()):
+        raise invalid(f"the folder {pattern} is empty", MOUNT)
+    candidates = [tool] if tool else _possible_tools(listings)
+    readings = [
+        _read_as(candidate, folder, paths)
+        for candidate in candidates
+        for folder, paths in listings.items()
+    ]
     found = [files for files in readings if files.ids or files.revisions]
+    names = list(dict.fromkeys(files.tool.name for files in found))
     if not found:
-        names = ", ".join(candidate.name for candidate in candidates)
+        wanted = ", ".join(candidate.name for candidate in candidates)
         guide = documentation("guides/migrations")
         advice = f"name the folder that directly contains them; for other tools, see {guide}"
-        raise invalid(f"the folder {folder} contains no migrations of {names}", advice)
-    if len(found) > 1:
-        names = " and ".join(files.tool.name for files in found)
-        advice = f"choose one, as in #migration-tool={found[0].tool.name.lower()}"
-        raise invalid(f"the folder {folder} contains migrations of {names}", advice)
-    return found[0]
+        raise invalid(f"the folder {pattern} contains no migrations of {wanted}", advice)
+    if len(names) > 1:
+        advice = f"choose one, as in #migration-tool={names[0].lower()}"
+        raise invalid(f"the folder {pattern} contains migrations of {' and '.join(names)}", advice)
+    return found
 
 
-def _list(folder: str) -> list[str]:
-    """Return the paths of all files below a folder, relative to it."""
-    paths: list[str] = []
-    entries = 0
-    # The files of a ConfigMap are links into a hidden folder.
-    for parent, folders, names in os.walk(folder, onerror=_reject, followlinks=True):
-        entries += len(folders) + len(names)
-        if entries > MAX_ENTRIES:
-            advice = "name the folder with only the migrations"
-            raise invalid(f"the folder {folder} contains more than {MAX_ENTRIES} files", advice)
-        folders[:] = filter(_is_visible, folders)
-        relative = PurePath(parent).relative_to(folder)
-        paths += (str(relative / name) for name in filter(_is_visible, names))
-    return sorted(paths)
-
-
-def _is_visible(name: str) -> bool:
-    return not name.startswith(".") and name != "lost+found"
-
-
-def _reject(error: OSError) -> None:
-    if isinstance(error, FileNotFoundError):
-        raise invalid(f"the folder {error.filename} does not exist", _MOUNT)
-    advice = "name a folder that the gate's user may read"
-    raise invalid(f"the gate cannot list {error.filename}: {error.strerror}", advice)
+def _possible_tools(listings: dict[str, list[str]]) -> list[MigrationTool]:
+    tools = [tool for tool in TOOLS if tool.files]
+    # Django's files may look like revisions of Alembic that the gate cannot read.
+    if any(django.is_package(folder, paths) for folder, paths in listings.items()):
+        tools.remove(ALEMBIC)
+    return tools
 
 
 def _read_as(tool: MigrationTool, folder: str, paths: list[str]) -> MigrationFiles:
+    if tool is DJANGO:
+        migrations = django.read_package(folder, paths)
+        return MigrationFiles(tool, tuple(migrations), replaced=migrations)
     if tool.history is None:
         files = [os.path.join(folder, path) for path in paths if re.fullmatch(tool.files, path)]
-        return MigrationFiles(tool, revisions=read_revisions({file: _read(file) for file in files}))
+        sources = {file: read_source(file) for file in files}
+        return MigrationFiles(tool, revisions=read_revisions(sources))
     ids = _ids(tool.files, paths)
     if ids:
         return MigrationFiles(tool, ids)
@@ -96,11 +86,3 @@ def _ids(pattern: str, paths: list[str]) -> tuple[str, ...]:
     if all(map(VERSION.fullmatch, ids)):
         ids.sort(key=version_of)
     return tuple(ids)
-
-
-def _read(path: str) -> str:
-    try:
-        source = read_bytes(path, MAX_FILE_BYTES)
-    except NotReady as error:
-        raise invalid(error.verdict.seen, "let the gate's user read it, or remove it") from None
-    return source.decode("utf-8-sig", "replace").replace("\r\n", "\n")

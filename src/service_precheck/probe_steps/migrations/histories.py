@@ -175,7 +175,6 @@ class DjangoHistory(History):
 
     def latest(self, needed: str) -> str:
         app = needed.partition(".")[0]
-        for name in reversed(self.applied):
-            if name.startswith(f"{app}."):
-                return name
-        return super().latest(needed)
+        # The names are numbered. The last row may be that of an old squashed migration.
+        names = (name for name in self.applied if name.startswith(f"{app}."))
+        return max(names, default=super().latest(needed))

@@ -12,6 +12,7 @@ class NeededMigrations(NamedTuple):
     schema, table: where the history is, or "" for the default.
     ids, revisions: the migrations. Only Alembic has revisions, and it has no ids.
     baselines: those of the `ids` that an older database skips.
+    replaced: the ids that a squashed migration replaces, by its own id.
     trusts_unknown: True if a revision without a file counts as later.
     """
 
@@ -21,4 +22,5 @@ class NeededMigrations(NamedTuple):
     ids: tuple[str, ...]
     revisions: Revisions
     baselines: tuple[str, ...]
+    replaced: dict[str, tuple[str, ...]]
     trusts_unknown: bool

@@ -40,19 +40,21 @@ def with_migration_table(target: Target, table: str) -> Target:
 def read_needs(target: Target) -> NeededMigrations:
     """Return what a target and its folders require. Raises UsageError."""
     from .alembic import Revisions  # noqa: PLC0415 loads ast
-    from .folders import read_folder  # noqa: PLC0415 loads pathlib
+    from .folders import read_folders  # noqa: PLC0415 loads pathlib
     from .needed import NeededMigrations  # noqa: PLC0415
 
     tool = BY_NAME.get(target[MIGRATION_TOOL])
     ids = list(target[MIGRATION])
     revisions: list[Revision] = []
     baselines: list[str] = []
-    for folder in target[MIGRATION_DIR]:
-        files = read_folder(folder, tool)
-        tool = files.tool
-        ids += files.ids
-        revisions += files.revisions
-        baselines += files.baselines
+    replaced: dict[str, tuple[str, ...]] = {}
+    for pattern in target[MIGRATION_DIR]:
+        for files in read_folders(pattern, tool):
+            tool = files.tool
+            ids += files.ids
+            revisions += files.revisions
+            baselines += files.baselines
+            replaced |= files.replaced
     # `check_options` requires a tool or a folder.
     assert tool
     if error := next(_errors_for(tool, target), None):
@@ -65,6 +67,7 @@ def read_needs(target: Target) -> NeededMigrations:
         ids=tuple(dict.fromkeys(ids)),
         revisions=Revisions(revisions),
         baselines=tuple(baselines),
+        replaced=replaced,
         trusts_unknown=target[ON_UNKNOWN_REVISION] == "ready",
     )
 

@@ -127,6 +127,9 @@ TOOLS = (
         # Django's commands accept the number alone, but its table has the whole name.
         ids=r"\w+\.(?![0-9]+$)[^./]+",
         example_id="shop.0010_add_notes",
+        # Django skips subfolders, names that start with _ or ~, and those that have further dots.
+        files=r"(?P<id>[^_~./][^./]*)\.py",
+        example_file="0010_add_notes.py",
     ),
     MigrationTool(
         name="Alembic",
@@ -139,3 +142,5 @@ TOOLS = (
     ),
 )
 BY_NAME = {tool.name.lower(): tool for tool in TOOLS}
+ALEMBIC = BY_NAME["alembic"]
+DJANGO = BY_NAME["django"]

@@ -45,7 +45,8 @@ MIGRATION = Option(
 MIGRATION_DIR = Option(
     "migration-dir",
     PATH,
-    "a folder with the application's migrations, which must all have succeeded",
+    "a folder with the application's migrations, which must all have succeeded; "
+    "the path may contain *",
     many=True,
     negatable=False,
 )

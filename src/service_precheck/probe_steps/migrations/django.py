@@ -1,0 +1,95 @@
+"""Read the folder `migrations` of a Django app, without executing its files.
+
+The rules are those of `django.db.migrations.loader`. The functions raise UsageError.
+"""
+
+import ast
+import os
+import re
+
+from service_precheck.core.errors import UsageError, invalid
+
+from .listing import read_source
+from .tools import DJANGO
+
+_MIGRATION_CLASS = re.compile(r"^class Migration\(", re.MULTILINE)
+# A squashed migration can be so long that its syntax tree would not fit into the gate's memory.
+_PAIR = r"""\(\s*['"](\w+)['"],\s*['"]([^'"]+)['"],?\s*\)"""
+_REPLACES = re.compile(rf"^[ \t]+replaces = \[((?>(?:\s*{_PAIR},?)+))\s*\]$", re.MULTILINE)
+
+
+def is_package(folder: str, paths: list[str]) -> bool:
+    """Return True if a folder with these files contains migrations of Django."""
+    sources = (read_source(os.path.join(folder, path)) for path in _modules(paths))
+    return any(map(_MIGRATION_CLASS.search, sources))
+
+
+def read_package(folder: str, paths: list[str]) -> dict[str, tuple[str, ...]]:
+    """Return the id of each migration, such as `shop.0002_notes`, with the ids that it replaces."""
+    # A package with this name may contain only helper modules.
+    if not is_package(folder, paths):
+        return {}
+    label = _label(os.path.dirname(os.path.abspath(folder)))
+    migrations = {}
+    for path in _modules(paths):
+        source = read_source(os.path.join(folder, path))
+        migrations[f"{label}.{path.removesuffix('.py')}"] = _replaced(source)
+    return migrations
+
+
+def _modules(paths: list[str]) -> list[str]:
+    # Django ignores the migrations in a folder that is not a regular package.
+    if "__init__.py" not in paths:
+        return []
+    return [path for path in paths if re.fullmatch(DJANGO.files, path)]
+
+
+def _replaced(source: str) -> tuple[str, ...]:
+    """Return the ids in `replaces`, if it has the form that `squashmigrations` writes."""
+    found = _REPLACES.search(source)
+    pairs = re.findall(_PAIR, found[1]) if found else []
+    return tuple(f"{label}.{name}" for label, name in pairs)
+
+
+def _label(app: str) -> str:
+    """Return the literal `label` in an app's `apps.py`, or else the name of its folder."""
+    path = os.path.join(app, "apps.py")
+    labels = _labels_in(path) if os.path.lexists(path) else set()
+    if len(labels) > 1:
+        raise _unknown_label(f"{path} has several labels")
+    label = labels.pop() if labels else os.path.basename(app)
+    if not label.isidentifier():
+        advice = "keep the migrations inside the folder of their app, with its apps.py"
+        raise invalid(f"the folder {app} is not a Django app", advice)
+    return label
+
+
+def _labels_in(path: str) -> set[str]:
+    """Return the values of the attribute `label` in the classes of a file."""
+    source = read_source(path)
+    if "label" not in source:
+        return set()
+    try:
+        module = ast.parse(source)
+    except (SyntaxError, ValueError, RecursionError, MemoryError):
+        raise _unknown_label(f"the gate cannot parse {path}") from None
+    labels = set()
+    classes = (node for node in ast.walk(module) if isinstance(node, ast.ClassDef))
+    for statement in (statement for node in classes for statement in node.body):
+        match statement:
+            case (
+                ast.Assign(targets=[ast.Name("label")], value=value)
+                | ast.AnnAssign(target=ast.Name("label"), value=value)
+            ) if value:
+                if not (isinstance(value, ast.Constant) and isinstance(value.value, str)):
+                    raise _unknown_label(f"label is not a literal in {path}")
+                labels.add(value.value)
+    return labels
+
+
+def _unknown_label(problem: str) -> UsageError:
+    advice = (
+        'write one label = "NAME" there, because the gate executes no file; '
+        "or name this app's migration with #migration=LABEL.NAME instead of its folder"
+    )
+    return invalid(problem, advice)
