@@ -117,6 +117,7 @@ lock: python ## pin the packages in requirements/ (ARGS=--upgrade)
 	$(LOCK) $(FOR_IMAGE) --extra cli pyproject.toml -o requirements/image.txt
 	$(LOCK) $(FOR_IMAGE) --group drivers --all-extras pyproject.toml -o requirements/image-full.txt
 	$(LOCK) --universal requirements/airflow.in -o requirements/airflow.txt
+	$(LOCK) --universal requirements/django-projects.in -o requirements/django-projects.txt
 	$(LOCK) --universal requirements/outages.in --extra cli pyproject.toml -o requirements/outages.txt
 
 .PHONY: names

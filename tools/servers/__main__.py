@@ -9,7 +9,7 @@ import sys
 from tools.cluster import cloudnative_pg, hadoop
 from tools.cluster import services as cluster_services
 
-from . import chroot, conda, debian, golang, keycloak, maven, npm, wine
+from . import chroot, conda, debian, django_projects, golang, keycloak, maven, npm, wine
 
 
 def base() -> None:
@@ -34,6 +34,7 @@ def services() -> None:
     golang.nats()
     conda.install(conda.SERVICES)
     npm.install()
+    django_projects.install()
 
 
 def cluster() -> None:

@@ -43,14 +43,15 @@ def script(statement: str) -> str:
     return f"{BRAKE};\n{statement};\n"
 
 
-def _installed(folder: Path) -> Path:
+def installed(folder: Path) -> Path:
+    """Return a folder that `tools.servers` creates, or skip the test."""
     if not folder.exists():
         pytest.skip(f"needs {folder.name} (python -m tools.servers services)")
     return folder
 
 
 def _java(tool: str) -> list[str]:
-    jars = [f"{_installed(maven.folder(name))}/libs/*" for name in (tool, "jdbc")]
+    jars = [f"{installed(maven.folder(name))}/libs/*" for name in (tool, "jdbc")]
     quick_start = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xverify:none")
     return [need("java", "default-jdk-headless"), *quick_start, "-cp", ":".join(jars)]
 
@@ -110,7 +111,8 @@ class MigratingProject(ABC):
         if self.supports_id:
             targets.append(self.target(self.id(number)))
         if self.supports_folder:
-            copy = shutil.copytree(self.folder, tempfile.mkdtemp(dir=self.root), dirs_exist_ok=True)
+            image = Path(tempfile.mkdtemp(dir=self.root))
+            copy = shutil.copytree(self.folder, image / "shop/migrations")
             targets.append(f"{self.database.target}#migration-dir={copy}{self.folder_options}")
         return Release(self.database, f"SELECT id FROM orders_{number}", targets)
 
@@ -196,7 +198,7 @@ class PrismaProject(MigratingProject):
 
     def __init__(self, root: Path, database: ShopDatabase) -> None:
         super().__init__(root, database)
-        (root / "node_modules").symlink_to(_installed(npm.folder()) / "node_modules")
+        (root / "node_modules").symlink_to(installed(npm.folder()) / "node_modules")
         shutil.copy(PROGRAMS / "prisma.config.mjs", root)
         provider = 'provider = "postgresql"\n'
         schema = f'datasource db {{\n{provider}url = env("DATABASE_URL")\n}}\n'
@@ -276,7 +278,6 @@ class DjangoProject(MigratingProject):
     name = "django"
     migrate_words = ("migrate",)
     revert_words = ("migrate", "shop", "0009")
-    supports_folder = False
 
     def __init__(self, root: Path, database: ShopDatabase) -> None:
         super().__init__(root, database)
