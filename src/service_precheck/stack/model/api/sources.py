@@ -146,6 +146,12 @@ class ClaimRef(Fields, frozen=True):
     claim_name: str = ""
 
 
+class ImageRef(Fields, frozen=True):
+    """The image whose files a volume contains."""
+
+    reference: str = ""
+
+
 class Volume(Projection, frozen=True):
     """An item of `volumes`."""
 
@@ -153,6 +159,7 @@ class Volume(Projection, frozen=True):
     projected: Projected | None = None
     persistent_volume_claim: ClaimRef = ClaimRef()
     ephemeral: Fields | None = None
+    image: ImageRef | None = None
 
     @property
     def sources(self) -> list[Source]:

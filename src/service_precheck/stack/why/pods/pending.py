@@ -3,6 +3,7 @@
 import re
 from dataclasses import replace
 
+from service_precheck.core.project import documentation
 from service_precheck.core.text import duration
 from service_precheck.stack.model.api.injection import COMPONENT_GATE, is_injected
 from service_precheck.stack.model.api.meta import Reference
@@ -10,6 +11,7 @@ from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, editable
 from service_precheck.stack.why.reading.containers import LiveContainer, containers_of
+from service_precheck.targets.app_image import APP_IMAGE
 
 from .explainer import MOMENT, STUCK, Explainer
 from .missing import missing_in_message, reference_to
@@ -25,6 +27,8 @@ _PASSING = re.compile(r"failed to sync \w+ cache|no relationship found|not regis
 _MOUNT_ROUND = 150
 # A first attempt to mount a volume often fails, and the kubelet retries within this many seconds.
 _FIRST_MOUNT = 15
+# containerd before 2.1 takes an image volume for a folder without a path.
+_NO_IMAGE_VOLUMES = 'failed to mkdir ""'
 # A registry requires credentials, or rejects them.
 _DENIED = re.compile(r"authoriz|authenticat|credentials|denied|forbidden", re.IGNORECASE)
 
@@ -40,6 +44,8 @@ class PendingPod(Explainer):
         words = f"cannot start{container.which}"
         if cause := missing_in_message(self._cluster, message, self._workload):
             return self._step(words, cause, message)
+        if _NO_IMAGE_VOLUMES in message and self._mounts_image(container):
+            return self._old_runtime(container)
         sentence = f"the kubelet cannot create a container of {self._name}"
         advice: Advice = f"then correct {editable(self._workload)}"
         if "runAsNonRoot" in message:
@@ -51,16 +57,38 @@ class PendingPod(Explainer):
         )
         return self._step(words, cause, *quotes)
 
+    def _mounts_image(self, container: LiveContainer) -> bool:
+        return any(self._pod.pod.volume(mount.name).image for mount in container.spec.volume_mounts)
+
+    def _old_runtime(self, container: LiveContainer) -> Step:
+        node = reference_to("Node", "", self._pod.node)
+        sentence = f"the container runtime of the node {node.name} cannot mount image volumes"
+        command = self._cluster.command("", "get nodes -o wide")
+        advice = "then upgrade containerd to 2.1 or later"
+        if is_injected(container.spec):
+            advice += f", or copy the files to {APP_IMAGE}; see {documentation('guides/runbook')}"
+        cause = Diagnosis(CauseKind.CONTAINER, sentence, (node,), command, advice)
+        return self._step(f"cannot start{container.which}", cause, container.waiting.message)
+
+    def _missing_image(self, container: LiveContainer) -> str:
+        """Return the image that is missing. A container also waits for the pod's image volumes."""
+        for volume in self._pod.pod.volumes:
+            if volume.image and _names_image(container.waiting.message, volume.image.reference):
+                return volume.image.reference
+        return container.image
+
     def _no_image(self, container: LiveContainer) -> Step:
-        message = self._event("Failed", start=f'Failed to pull image "{container.image}"')
+        image = self._missing_image(container)
+        message = self._event("Failed", start=f'Failed to pull image "{image}"')
         if not message:
             message = container.waiting.message
         action = "then correct the image or imagePullSecrets"
         if "dial tcp" in message:
             action = "then check the node's access to the registry, or correct the image"
-        sentence = f"the image {container.image} cannot be pulled"
+        sentence = f"the image {image} cannot be pulled"
         cause = self._cause(CauseKind.IMAGE, sentence, self._edit(action))
-        if is_injected(container.spec) and container.name != COMPONENT_GATE:
+        is_from_policy = is_injected(container.spec) and container.name != COMPONENT_GATE
+        if is_from_policy and image == container.image:
             sentence += ", and the admission policy service-precheck adds it as the gate"
             command = self._cluster.command("", "get mutatingadmissionpolicies")
             advice = (
@@ -165,6 +193,11 @@ class PendingPod(Explainer):
             reason = f"finalizers: {list(pod.metadata.finalizers)}"
         cause = self._cause(kind, f"the old pod {self._cluster.called(pod)} is still terminating")
         return self._step(f"is being deleted, and {state}", cause, reason)
+
+
+def _names_image(message: str, image: str) -> bool:
+    """Return True if a message quotes an image. The runtime may add a registry and a tag."""
+    return bool(re.search(rf'["/]{re.escape(image)}(:latest)?"', message))
 
 
 def _is_mount_failure(event: Event) -> bool:
