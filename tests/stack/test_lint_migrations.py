@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from harness.builders import Json, graph_of, service, shell, with_pod, workload
+from harness.builders import Json, annotated, graph_of, service, shell, with_pod, workload
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.lint.rules import findings
 
@@ -27,7 +27,8 @@ def errors(*manifests: Json) -> list[Finding]:
 
 
 @pytest.mark.parametrize(
-    "option", ["migration-tool=rails#migration=42", "migration-dir=/sql", "column=orders.note"]
+    "option",
+    ["migration-tool=rails#migration=42", "migration-dir=/app-image/sql", "column=orders.note"],
 )
 @pytest.mark.parametrize(
     ("annotations", "remedy"),
@@ -39,7 +40,7 @@ def errors(*manifests: Json) -> list[Finding]:
 )
 def test_a_later_job(option: str, annotations: dict[str, str], remedy: str) -> None:
     """The remedy changes the order."""
-    (error,) = errors(workload("web", f"{URL}#{option}"), job(annotations, DB_URL=URL))
+    (error,) = errors(annotated(workload("web"), f"{URL}#{option}"), job(annotations, DB_URL=URL))
     assert (error.rule, error.subject.name) == (Rule.CYCLE, "web")
     assert "web waits for a migration" in error.problem
     assert remedy in error.remedy

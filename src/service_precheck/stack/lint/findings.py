@@ -36,6 +36,7 @@ class Rule(StrEnum):
     COMMAND_LINE = "command-line"
     CYCLE = "cycle"
     EMPTY = "empty"
+    FOLDER = "folder"
     JOB = "job"
     MANIFEST = "manifest"
     MISSING = "missing"
@@ -60,6 +61,7 @@ DESCRIPTIONS = {
     Rule.COMMAND_LINE: "Kubernetes or Flux puts a password into a gate's command line.",
     Rule.CYCLE: "Workloads or releases wait for each other.",
     Rule.EMPTY: "A gate waits for nothing, although its pod uses a backing service.",
+    Rule.FOLDER: "A gate needs a folder, such as that of the migrations, that no mount supplies.",
     Rule.JOB: "A long-running workload waits for a Job, which may be deleted or outdated.",
     Rule.MANIFEST: "A manifest is unreadable or invalid.",
     Rule.MISSING: "A dependency is not in the manifests.",

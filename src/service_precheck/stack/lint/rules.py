@@ -11,6 +11,7 @@ from service_precheck.stack.lint.connections.ports import check_service
 from service_precheck.stack.lint.gates.annotations import check_annotations
 from service_precheck.stack.lint.gates.arguments import check_arguments
 from service_precheck.stack.lint.gates.empty import check_empty_gate
+from service_precheck.stack.lint.gates.folders import check_folders
 from service_precheck.stack.lint.gates.passwords import check_passwords
 from service_precheck.stack.lint.gates.programs import check_programs
 from service_precheck.stack.lint.gates.renamed import renamed_service
@@ -91,6 +92,7 @@ def _of_workload(workload: Workload, stack: Stack) -> Iterator[Finding]:
     for container in containers:
         yield from check_arguments(container)
         yield from check_programs(container)
+        yield from check_folders(container)
         yield from check_passwords(container)
     yield from check_local(workload, stack)
     for edge in needs(workload, stack):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
+from service_precheck.arguments import OPEN, WAIT_FOR
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api import injection
 from service_precheck.stack.model.api.containers import Container
@@ -49,7 +49,7 @@ def _in_annotations(workload: Workload) -> Iterator[_Problem]:
             problem = f"the annotation {key} is on the {workload.kind}, where it has no effect"
             remedy = f"move it to {'.'.join(workload.traits.template)}.metadata.annotations"
             yield Level.ERROR, problem, remedy
-    if opening_reason(annotations.get(OPEN, "")):
+    if injection.is_opened(workload.template):
         problem = f"its pods start without waiting, because they have the annotation {OPEN}"
         yield Level.WARNING, problem, "remove the annotation when the incident is over"
 

@@ -100,9 +100,14 @@ def _is_default_image(image: str) -> bool:
     return not match["digest"]
 
 
+def has_only_our_files(container: ResolvedContainer) -> bool:
+    """Return True if the name of a container's image shows that nobody has added files to it."""
+    return bool(_OWN_IMAGE.fullmatch(container.spec.image))
+
+
 def _lacks(program: str, container: ResolvedContainer) -> bool:
     """Return True if a container with the gate's own image cannot have a program."""
-    if not _OWN_IMAGE.fullmatch(container.spec.image):
+    if not has_only_our_files(container):
         return False
     path = _path_of(program, container)
     # With `..`, the path may lead through a link in a volume.

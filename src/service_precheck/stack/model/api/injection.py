@@ -10,11 +10,13 @@ from posixpath import basename
 
 from msgspec.structs import replace
 
-from service_precheck.arguments import ANNOTATIONS_OPTION, WAIT_FOR
+from service_precheck.arguments import ANNOTATIONS_OPTION, OPEN, WAIT_FOR, opening_reason
+from service_precheck.targets.app_image import APP_IMAGE, is_in_image
 from service_precheck.targets.grammar import annotation_lines
 
 from .containers import Container
 from .pods import PodTemplate
+from .sources import VolumeMount
 
 # The annotations that choose the container whose variables and mounts the gate gets.
 CONTAINER = "service-precheck/container"
@@ -27,6 +29,10 @@ COMPONENT_GATE = "precheck-injected"
 # The volume with the annotations, and the only argument of a gate that reads them.
 VOLUME = "precheck-annotations"
 ARGUMENT = f"{ANNOTATIONS_OPTION}=/{VOLUME}"
+# The policy's volume with the application's image.
+APP_VOLUME = "precheck-app-image"
+# A path in that image counts in #OPTION=PATH, in #OPTION=NAME=PATH, and in file://PATH.
+_APP_PATH = re.compile(rf"(#[a-z-]+=([\w.-]+=)?|(^|[(,\s])file://){APP_IMAGE}/")
 # One of our commands, as a webhook writes it after its own.
 _PROGRAM = re.compile(r"(/precheck/bin/)?(service-)?precheck")
 # After a mesh's init container, the pod has no network until the mesh's proxy runs.
@@ -37,6 +43,16 @@ _MESH_PROXIES = {"istio-proxy", "linkerd-proxy"}
 def annotated_targets(template: PodTemplate) -> list[tuple[str, str]]:
     """Return the text of each target in the annotation, with its place."""
     return annotation_lines(template.metadata.annotations.get(WAIT_FOR, ""), WAIT_FOR)
+
+
+def names_app_image(target: str) -> bool:
+    """Return True if the text of a target has a path for which the policy mounts the image."""
+    return bool(_APP_PATH.search(target))
+
+
+def is_opened(template: PodTemplate) -> bool:
+    """Return True if an annotation makes the pod's gate skip all its targets."""
+    return bool(opening_reason(template.metadata.annotations.get(OPEN, "")))
 
 
 def without_wrappers(template: PodTemplate) -> PodTemplate:
@@ -109,8 +125,17 @@ def future_gate(template: PodTemplate) -> Container | None:
         args=(ARGUMENT,),
         env=application.env,
         env_from=application.env_from,
-        volume_mounts=application.volume_mounts,
+        volume_mounts=_future_mounts(template, application),
     )
+
+
+def _future_mounts(template: PodTemplate, application: Container) -> tuple[VolumeMount, ...]:
+    mounts = application.volume_mounts
+    is_needed = any(names_app_image(target) for target, _ in annotated_targets(template))
+    is_mounted = any(is_in_image(mount.mount_path) for mount in mounts)
+    if is_needed and not is_mounted and not is_opened(template):
+        return (*mounts, VolumeMount(APP_VOLUME, APP_IMAGE))
+    return mounts
 
 
 def future_position(template: PodTemplate) -> int:

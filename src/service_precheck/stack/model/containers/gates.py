@@ -14,11 +14,17 @@ from service_precheck.arguments import (
     read_gate_arguments,
     with_advice,
 )
+from service_precheck.connections.text import strictly_decoded
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
 from service_precheck.core.runtime import Runtime
 from service_precheck.probe_steps.migrations.needs import check_options
 from service_precheck.stack.model.api.containers import Container
-from service_precheck.stack.model.api.injection import GATES, annotated_targets, is_injected
+from service_precheck.stack.model.api.injection import (
+    GATES,
+    annotated_targets,
+    is_injected,
+    names_app_image,
+)
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.targets import schemes
@@ -27,6 +33,7 @@ from service_precheck.targets.advice.foreign_syntax import (
     misplaced_commands,
     starts_with_tool,
 )
+from service_precheck.targets.app_image import APP_IMAGE
 from service_precheck.targets.auto import merged
 from service_precheck.targets.building.options import read_options
 from service_precheck.targets.building.own_errors import errors_in
@@ -34,6 +41,7 @@ from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Node, is_auto, leaves
+from service_precheck.targets.options.schema import MIGRATION_DIR
 from service_precheck.targets.quoting import for_display
 from service_precheck.targets.target import ON_TIMEOUT, OPTIONAL, TIMEOUT, Target
 from service_precheck.targets.templates.reader import read_template
@@ -72,6 +80,7 @@ class GateCall:
     `hidden_urls` contains each target like `env(URL)#column=...` whose variable is unknown, after
     the name of this variable. Only its options are real.
     `auto` has the options of this target, which is not among `targets`, or is None without it.
+    `folders` contains the paths that must exist when the gate starts, as far as they are known.
     """
 
     options: dict[str, object]
@@ -82,6 +91,7 @@ class GateCall:
     skipped: tuple[InvalidInput, ...] = ()
     hidden_urls: tuple[tuple[str, Target], ...] = ()
     auto: Target | None = None
+    folders: tuple[str, ...] = ()
 
     @property
     def leaves(self) -> list[Target]:
@@ -259,7 +269,10 @@ class _Reader:
             # The options of several `auto` may contradict each other.
             errors += auto.scheme.errors(auto)
         targets, partly_known = self._written(targets), self._written(partial)
-        return GateCall(options, targets, tuple(errors), unknown, partly_known, skipped, urls, auto)
+        folders = tuple(path for text, _ in self._entries for path in _folders(text, variables))
+        return GateCall(
+            options, targets, tuple(errors), unknown, partly_known, skipped, urls, auto, folders
+        )
 
     def _written(self, nodes: Iterable[Node]) -> tuple[Node, ...]:
         """Leave out `auto`, and the assumed ports of `env(DB_HOST)` that its Service lacks."""
@@ -405,6 +418,20 @@ def _in_migrations(template: Template, variables: Variables) -> list[InvalidInpu
             for _, target in _hidden_url(part, variables):
                 errors += (error._replace(member=part.written) for error in check_options(target))
     return errors
+
+
+def _folders(text: str, variables: Variables) -> Iterator[str]:
+    """Yield APP_IMAGE if a target has a path in it, and the paths in `#migration-dir=`."""
+    if names_app_image(text):
+        yield APP_IMAGE
+    if MIGRATION_DIR.name not in text:
+        return
+    with suppress(UsageError):
+        options = (option for part in walk(read_template(text.strip())) for option in part.options)
+        for option in options:
+            is_known = all(variable.name not in variables.unknown for variable in option.variables)
+            if option.name == MIGRATION_DIR.name and option.value and is_known:
+                yield variables.fill(option.value).joined(strictly_decoded)
 
 
 def _unset_secrets(entry: _Entry, variables: Variables) -> Iterator[InvalidInput]:
