@@ -367,6 +367,16 @@ def rotation(samples: Samples) -> str:
     return table(("time until the pod is ready", "with the gate", "no gate"), lines)
 
 
+def new_node(samples: Samples) -> str:
+    """Return the time until the application runs on a new node, for each way to wait."""
+    lines = (
+        (name.replace("/app-image/", "`/app-image/`"), number(row.figure(name)), spread(values))
+        for row in samples.below("new-node/time")
+        for name, values in row.samples.items()
+    )
+    return table(("seconds until the application runs", "median", "range"), lines)
+
+
 def large_cluster(samples: Samples) -> str:
     """Return the memory and the CPU time of each command, and their ratios to those of kubectl."""
     lines = []
@@ -420,6 +430,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "edges": edges,
     "auto": late_servers,
     "operator": operator,
+    "new_node": new_node,
     "rotation": rotation,
     "large": large_cluster,
 }

@@ -18,7 +18,19 @@ from bench.session import Session, parser
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN
 
-from . import airflow, by_hand, large, migrations, orders, rotation, service, start, stories, why
+from . import (
+    airflow,
+    by_hand,
+    large,
+    migrations,
+    new_node,
+    orders,
+    rotation,
+    service,
+    start,
+    stories,
+    why,
+)
 
 MEASURES: dict[str, Callable[..., Iterator[Row]]] = {
     "start": start.measure,
@@ -32,6 +44,7 @@ MEASURES: dict[str, Callable[..., Iterator[Row]]] = {
     "large": large.measure,
     "by-hand": by_hand.measure,
     "rotation": rotation.measure,
+    "new-node": new_node.measure,
 }
 TITLES = {
     "start": "The start of a pod",
@@ -45,6 +58,7 @@ TITLES = {
     "large": "lint, graph and why in a simulated cluster of 5,000 pods",
     "by-hand": "The start of waiting pods after a gate is opened by hand",
     "rotation": "The start of a pod after its outdated Secret is corrected",
+    "new-node": "The start of a pod on a node that has to pull its image",
 }
 
 

@@ -38,7 +38,7 @@ def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     with running_cluster() as cluster, contextlib.ExitStack() as stack:
         namespace = Namespace(cluster, "service")
         namespace.create()
-        namespace.apply(_pod("web", "sh", "-c", "exec httpd -f"), *map(_service, names))
+        start_server(namespace, names)
         observer, *networks = _networks(
             namespace, 1 + len(names) * WAITS_PER_SERVICE * len(programs)
         )
@@ -49,12 +49,17 @@ def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
         steps: Steps = []
         for name, waits in zip(names, draw_waits(len(names), WAITS_PER_SERVICE), strict=True):
             commands = {program: command(f"{name}:80") for program, command in programs.items()}
-            start = Start(commands, partial(_add_endpoint, namespace, name, observer))
+            start = Start(commands, partial(add_endpoint, namespace, name, observer))
             at = MAX_WAIT_SECONDS + STAGGER_SECONDS * len(starts)
             steps += start.steps(at, waits, launchers.pop)
             starts.append(start)
         run_steps(steps)
         yield from rows("service", "a Service's port", starts)
+
+
+def start_server(namespace: Namespace, services: list[str]) -> None:
+    """Create a server's pod, and Services on port 80 that do not select it yet."""
+    namespace.apply(_pod("web", "sh", "-c", "exec httpd -f"), *map(_service, services))
 
 
 def _pod(name: str, *command: str) -> Object:
@@ -79,7 +84,7 @@ def _networks(namespace: Namespace, count: int) -> list[Network]:
     return [Network(int(pid)) for pid in pids]
 
 
-def _add_endpoint(namespace: Namespace, name: str, observer: Network) -> float:
+def add_endpoint(namespace: Namespace, name: str, observer: Network) -> float:
     """Let a Service select the server's pod. Return the time at which its port opened."""
     address = namespace.get("service", name)["spec"]["clusterIP"]
     with ThreadPoolExecutor() as pool:

@@ -11,6 +11,7 @@ from .settings import (
     ADDRESSES,
     BIN,
     HAS_BETA_POLICY,
+    LOCAL_REGISTRY,
     NODES,
     PODS,
     SERVICES,
@@ -147,6 +148,9 @@ class Node:
         """Write the configuration of the node's programs."""
         self.folder.mkdir(parents=True, exist_ok=True)
         (self.folder / "containerd.toml").write_text(self._containerd())
+        registry = self.folder / "registries" / LOCAL_REGISTRY
+        registry.mkdir(parents=True, exist_ok=True)
+        (registry / "hosts.toml").write_text(f'server = "http://{LOCAL_REGISTRY}"\n')
         (self.folder / "cni").mkdir(exist_ok=True)
         (self.folder / "cni" / "10-bridge.conflist").write_text(json.dumps(self._cni()))
         (self.folder / "kubelet.json").write_text(json.dumps(self._kubelet()))
@@ -192,6 +196,8 @@ SystemdCgroup = false
 [{cri}.cni]
 bin_dir = "/usr/lib/cni"
 conf_dir = "{self.folder}/cni"
+[{cri}.registry]
+config_path = "{self.folder}/registries"
 """
 
     def _cni(self) -> dict[str, object]:
