@@ -1,7 +1,7 @@
 """Early starts and blocked pods in five releases with migrations, for each way to wait.
 
 Flux releases the migrations example, as in `harness.cluster.migrations.story`. Each variant
-replaces the init containers of the shop. The Job keeps its own gate, which waits for the database.
+replaces the annotation of the shop. The Job keeps its own gate, which waits for the database.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from harness.cluster.helpers import IMAGES, Cluster, Namespace, Object
 from harness.cluster.migrations.deployers import FluxDeployer, repository
 from harness.cluster.migrations.story import Releases, Step
 from harness.cluster.migrations.versions import FAILING, load_images
+from harness.cluster.policy import HARDENED
 from tools.cluster import services
 from tools.cluster.flux import Flux
 from tools.cluster.images import REGISTRY
@@ -32,11 +33,12 @@ Files = dict[str, str]
 
 
 def with_init_containers(version: int, *containers: Object) -> Files:
-    """Return the repository of a version, with other init containers in the shop."""
+    """Return the repository of a version, with init containers in place of the annotation."""
     files = repository(version)
     shop = yaml.safe_load(files["shop.yaml"])
+    del shop["spec"]["template"]["metadata"]["annotations"]
     pod = shop["spec"]["template"]["spec"]
-    pod["initContainers"] = list(containers)
+    pod["initContainers"] = [each | {"securityContext": HARDENED} for each in containers]
     pod["automountServiceAccountToken"] = True
     return files | {"shop.yaml": yaml.safe_dump(shop)}
 

@@ -36,6 +36,7 @@ from service_precheck.arguments import OPEN, WAIT_FOR
 from service_precheck.stack.model.api import injection
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import (
+    APP_VOLUME,
     COMPONENT_GATE,
     CONTAINER,
     DEFAULT_CONTAINER,
@@ -43,6 +44,7 @@ from service_precheck.stack.model.api.injection import (
     VOLUME,
 )
 from service_precheck.stack.model.api.pods import PodTemplate
+from service_precheck.targets.app_image import APP_IMAGE
 from service_precheck.targets.grammar import OFF_WORDS
 from tests.cluster import webhook
 from tests.cluster.charts import story
@@ -55,6 +57,7 @@ pytestmark = pytest.mark.timeout(900)
 ENTRYPOINT = "/precheck/bin/service-precheck"
 SIDECAR = {"restartPolicy": "Always"}
 OWN_MOUNT = {"name": VOLUME, "mountPath": f"/{VOLUME}"}
+IN_IMAGE = "env(URL)#migration-dir=/app-image/app/migrations"
 SWITCHED_OFF = (*OFF_WORDS, "False\n", "# db:5432\n\n OFF  # incident 42\n# cache\n")
 # A function that prepares an annotated pod. The policy needs only a copy. It is always installed,
 # so the tests of the Component also show that the policy adds no second gate.
@@ -94,6 +97,7 @@ def gate_of(namespace: Namespace, pod: Object) -> Object:
     assert injection.is_injected(actual)
     for field in ("name", "args", "env", "env_from"):
         assert getattr(predicted, field) == getattr(actual, field)
+    assert predicted.mount_at(APP_IMAGE) == actual.mount_at(APP_IMAGE)
     return gate
 
 
@@ -285,7 +289,7 @@ def test_a_pod_keeps_its_own_gate(home: Namespace, gate: Object) -> None:
 def test_a_copy_of_a_pod_does_not_change(home: Namespace) -> None:
     """A pod from a backup passes the policy a second time."""
     app = container("app", securityContext={"privileged": True})
-    once = admitted(home, annotated("db", containers=[app]))
+    once = admitted(home, annotated(IN_IMAGE, containers=[app]))
     assert admitted(home, once)["spec"] == once["spec"]
 
 
@@ -377,6 +381,77 @@ def test_windows_pods_get_no_gate(home: Namespace, spec: Object) -> None:
     assert injection.future_gate(msgspec.convert(pod, PodTemplate)) is None
 
 
+def image_volumes(namespace: Namespace, pod: Object) -> list[Object]:
+    """Return the `image` of each such volume in the admitted pod. Check the prediction, too."""
+    gate_of(namespace, pod)
+    volumes = admitted(namespace, pod)["spec"]["volumes"]
+    return [volume["image"] for volume in volumes if "image" in volume]
+
+
+@pytest.mark.parametrize(
+    ("targets", "count"),
+    [
+        (f"# The schema\r\n  {IN_IMAGE}  # all of it\r\n", 1),
+        ("auto#login#file=/app-image/.env\nhttps://api#ca=/app-image/ca.pem", 1),
+        ("https://api#header-file=X-Key=/app-image/key", 1),
+        ("host=db dbname=shop #migration-dir=/app-image/migrations", 1),
+        ("file:///app-image/ready", 1),
+        ("any(db, not(file:///app-image/ready))", 1),
+        ("db", 0),
+        (f"db\n#{IN_IMAGE}\n  # {IN_IMAGE}\n#ca=/app-image/ca.pem", 0),
+        (f"db  # later: {IN_IMAGE}", 0),
+        ("db # file:///app-image/ready", 0),
+        ("https://api/app-image/ready?file=/app-image/ready", 0),
+        ("https://api#ca=/etc/app-image/ca.pem#cert=/app-images/cert.pem", 0),
+        ("file:///data/app-image/ready", 0),
+    ],
+)
+def test_which_paths_get_the_image(home: Namespace, targets: str, count: int) -> None:
+    """Only the value of an option and a `file://` target count."""
+    assert len(image_volumes(home, annotated(targets))) == count
+
+
+@pytest.mark.parametrize("chosen", ["second", "migrate"])
+def test_only_the_gate_mounts_the_chosen_image(home: Namespace, chosen: str) -> None:
+    """The volume has that container's image and pull policy, and is read-only."""
+    first, second, migrate = (
+        container(name, image=f"{name}:1", imagePullPolicy="Never")
+        for name in ("first", "second", "migrate")
+    )
+    pod = annotated(IN_IMAGE, containers=[first, second], initContainers=[migrate])
+    pod["metadata"]["annotations"][CONTAINER] = chosen
+    assert image_volumes(home, pod) == [{"reference": f"{chosen}:1", "pullPolicy": "Never"}]
+    spec = admitted(home, pod)["spec"]
+    mounts = [
+        (each["name"], mount)
+        for each in spec["initContainers"] + spec["containers"]
+        for mount in each["volumeMounts"]
+        if mount["name"] == APP_VOLUME
+    ]
+    assert mounts == [("precheck", {"name": APP_VOLUME, "mountPath": APP_IMAGE, "readOnly": True})]
+
+
+@pytest.mark.parametrize(
+    ("path", "count"), [("/app-image", 0), ("/app-image/app/", 0), ("/app-images", 1)]
+)
+def test_a_mount_of_the_pod_replaces_the_image(home: Namespace, path: str, count: int) -> None:
+    """So a pod can copy its files on a cluster without image volumes."""
+    app = container("app", volumeMounts=[{"name": "copy", "mountPath": path}])
+    pod = annotated(IN_IMAGE, containers=[app], volumes=[{"name": "copy", "emptyDir": {}}])
+    assert len(image_volumes(home, pod)) == count
+
+
+@pytest.mark.parametrize(
+    ("reason", "count"),
+    [("incident 42", 0), ("no idea", 0), ("", 1), (" False\n", 1), ("no", 1), ("null", 1)],
+)
+def test_an_open_gate_gets_no_image(home: Namespace, reason: str, count: int) -> None:
+    """A mount that fails would keep it from opening. The policy knows the gate's words for "no"."""
+    pod = annotated(IN_IMAGE)
+    pod["metadata"]["annotations"][OPEN] = reason
+    assert len(image_volumes(home, pod)) == count
+
+
 def test_the_pull_secret(namespace: Namespace) -> None:
     """A pod gets it once, and keeps the Secrets that it has from its service account."""
     ours, theirs = {"name": "ours"}, {"name": "theirs"}
@@ -447,13 +522,16 @@ def test_the_gate_follows_a_webhook(own: Namespace, tmp_path: Path) -> None:
     patch = [
         {"op": "add", "path": "/spec/initContainers/-", "value": container("proxy", **SIDECAR)},
         {"op": "add", "path": "/spec/containers/0/env", "value": container("proxy")["env"]},
+        {"op": "add", "path": "/spec/containers/0/image", "value": "mirror.example/shop:1"},
         {"op": "add", "path": "/spec/containers/0", "value": container("mesh")},
     ]
-    pod = annotated("db")
+    pod = annotated(IN_IMAGE)
     with patching_webhook(own, tmp_path, patch, pod):
         result = admitted(own, pod)
     assert order(result) == ["proxy", "precheck"]
     assert result["spec"]["initContainers"][-1]["env"] == container("proxy")["env"]
+    images = [volume["image"] for volume in result["spec"]["volumes"] if "image" in volume]
+    assert [image["reference"] for image in images] == ["mirror.example/shop:1"]
 
 
 @both_ways

@@ -83,12 +83,13 @@ def test_repository_for_flux(tmp_path: Path) -> None:
 def test_recipe_for_migrations_is_the_example() -> None:
     """The guide shows parts of the manifests that the cluster tests release."""
     example = ROOT / "examples/kubernetes/migrations"
-    pod, job_name, job_annotations, _ = blocks(guide("migrations"), "yaml")
+    annotation, job_name, job_annotations, *_ = blocks(guide("migrations"), "yaml")
     for_flux = (example / "flux/shop.yaml").read_text()
     for_helm = (example / "chart/templates/shop.yaml").read_text()
     assert for_helm.replace("{{ .Values.image | quote }}", "shop") == for_flux
     deployment = yaml.safe_load(for_flux)
-    assert yaml.safe_load(pod).items() <= deployment["spec"]["template"]["spec"].items()
+    assert yaml.safe_load(annotation) == deployment["spec"]["template"]["metadata"]["annotations"]
+    assert blocks((example / "README.md").read_text(), "yaml") == [annotation]
     assert job_name in (example / "chart/templates/migrate.yaml").read_text()
     job = yaml.safe_load((example / "flux/migrate.yaml").read_text())
     assert yaml.safe_load(job_annotations).items() <= job["metadata"].items()

@@ -1,4 +1,4 @@
-"""Images for the cluster, built on this machine. The cluster pulls nothing from a registry."""
+"""Images for the cluster, built on this machine. The cluster needs no public registry."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import json
 import os
 import shlex
 import shutil
+import stat
 import subprocess
 import tarfile
 import tempfile
@@ -82,25 +83,41 @@ def basic() -> Iterable[Path]:
     )
 
 
-def archive(name: str, files: Mapping[str, tuple[bytes, int]], command: Sequence[str]) -> Path:
-    """Return an archive of an image with these files. Create it if it is missing.
+def archive(
+    name: str,
+    files: Mapping[str, tuple[bytes, int]],
+    command: Sequence[str],
+    base: Path | None = None,
+) -> Path:
+    """Return an archive of an image with these files, on top of `base`. Create it if it is missing.
 
-    `files` maps each path to the content and mode of the file.
+    `files` maps each path to the content and mode of the file. The mode may include the type of a
+    folder, or that of a symbolic link, whose content is its destination.
     """
-    stamp = hashlib.sha256()
+    stamp = hashlib.sha256(base.name.encode() if base else b"")
     for path, (data, mode) in files.items():
         stamp.update(f"{path} {mode} {len(data)} ".encode() + data)
     made = FOLDER / f"{name.replace(':', '-')}-{stamp.hexdigest()[:16]}.tar"
     if made.exists():
         return made
+    write(made, name, _layer(files), command, base=base)
+    return made
+
+
+def _layer(files: Mapping[str, tuple[bytes, int]]) -> bytes:
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w") as tar:
         for path, (data, mode) in files.items():
             entry = tarfile.TarInfo(path)
-            entry.size, entry.mode = len(data), mode
+            entry.mode = stat.S_IMODE(mode)
+            if stat.S_ISDIR(mode):
+                entry.type = tarfile.DIRTYPE
+            elif stat.S_ISLNK(mode):
+                entry.type, entry.linkname = tarfile.SYMTYPE, data.decode()
+            else:
+                entry.size = len(data)
             tar.addfile(entry, io.BytesIO(data))
-    write(made, name, layer.getvalue(), command)
-    return made
+    return layer.getvalue()
 
 
 def shared_libraries(program: Path) -> dict[str, tuple[bytes, int]]:

@@ -13,8 +13,9 @@ kind: Secret
 metadata:
   name: database
 stringData:
-  # Change this password.
+  # Change the password in both lines.
   DB_PASSWORD: app-secret
+  DATABASE_URL: mysql://app:app-secret@tcp(database:3306)/shop
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -28,7 +29,12 @@ spec:
     metadata:
       labels: {app: database}
     spec:
-      securityContext: {runAsUser: 999, runAsGroup: 999, fsGroup: 999}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999
+        runAsGroup: 999
+        fsGroup: 999
+        seccompProfile: {type: RuntimeDefault}
       containers:
         - name: database
           image: mariadb:11.4
@@ -46,6 +52,7 @@ spec:
               exec mariadbd --no-defaults --datadir=$data --socket=/tmp/mysql.sock \
                   --init-file=/tmp/init.sql --skip-name-resolve
           envFrom: [{secretRef: {name: database}}]
+          securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           ports: [{name: mysql, containerPort: 3306}]
           volumeMounts:
             - {name: data, mountPath: /var/lib/mysql}

@@ -10,12 +10,11 @@ from typing import Protocol
 
 import yaml
 
-from harness.cluster.helpers import EXAMPLES, IMAGES, TIMEOUT_SECONDS, Namespace, until
-from harness.cluster.migrations.versions import EXAMPLE
+from harness.cluster.helpers import EXAMPLES, TIMEOUT_SECONDS, Namespace, until
+from harness.cluster.migrations.versions import EXAMPLE, SHOP, Shop
 from harness.fixtures import Enter
 from harness.guides import commands, guide
 from harness.process import Gate
-from service_precheck.core.project import DEFAULT_IMAGE
 from tools.cluster.flux import Flux
 from tools.cluster.settings import BIN, kubeconfig
 
@@ -36,27 +35,23 @@ class Deployer(Protocol):
         """Wait until the tool reports that the release has failed."""
 
 
-def with_test_image(manifest: Path) -> str:
-    """Return the text of a manifest, with the name that the gate's image has in the tests."""
-    text = manifest.read_text()
-    return text.replace(f"image: {DEFAULT_IMAGE}", f"image: {IMAGES['service-precheck']}")
-
-
 class HelmDeployer:
     """Runs the guide's two commands, on a copy of the chart in `folder`."""
 
-    def __init__(self, namespace: Namespace, folder: Path, enter: Enter) -> None:
+    def __init__(self, namespace: Namespace, folder: Path, enter: Enter, shop: Shop = SHOP) -> None:
+        self._image = shop.image
         self._namespace = namespace
         self._folder = folder
         self._enter = enter
         shown = commands(guide("migrations"))
         self._upgrade, self._rollback = (words for program, *words in shown if program == "helm")
         shutil.copytree(EXAMPLE / "chart", folder / "chart")
-        for template in folder.glob("chart/templates/*"):
-            template.write_text(with_test_image(template))
+        template = folder / "chart/templates/shop.yaml"
+        template.write_text(template.read_text().replace(SHOP.migrations, shop.migrations))
 
     def release(self, version: int) -> None:
-        self._start([word.replace("shop:1", f"shop:{version}") for word in self._upgrade])
+        image = f"{self._image}:{version}"
+        self._start([word.replace("shop:1", image) for word in self._upgrade])
 
     def roll_back(self) -> None:
         self._start(self._rollback)
@@ -78,7 +73,7 @@ class HelmDeployer:
 
 def repository(version: int) -> dict[str, str]:
     """Return the files that the guide commits for a version, by name."""
-    files = {path.name: with_test_image(path) for path in (EXAMPLE / "flux").iterdir()}
+    files = {path.name: path.read_text() for path in (EXAMPLE / "flux").iterdir()}
     kustomization = files["kustomization.yaml"]
     files["kustomization.yaml"] = kustomization.replace('newTag: "1"', f'newTag: "{version}"')
     return files

@@ -1,5 +1,6 @@
 """Take the shop through five releases, and delete a running pod during or after each one.
 
+The namespace has the admission policy, and enforces Pod Security `restricted`.
 The tests and the benchmark share this story. The application itself shows both kinds of error:
 
 - A pod *starts early* if the application crashes, because a query fails.
@@ -18,6 +19,8 @@ from enum import Enum, auto
 from harness.cluster.helpers import TIMEOUT_SECONDS, Namespace, Object, until
 from harness.cluster.migrations.deployers import Deployer
 from harness.cluster.migrations.versions import EXAMPLE, FAILING, FIRST, QUICK, SLOW, TAKE_LOCK
+from harness.cluster.policy import installed
+from harness.cluster.workloads import RESTRICTED
 
 IN_DATABASE = ("exec", "deployment/database", "--")
 CLIENT = ("mariadb", "--no-defaults", "--user=root", "--socket=/tmp/mysql.sock", "--silent", "shop")
@@ -66,6 +69,11 @@ class Releases:
 
     def run(self) -> Iterator[Step]:
         """Yield each step at its end. Yield the slow migration while it is still running."""
+        with installed(self._namespace):
+            self._namespace.cluster.kubectl("label", "namespace", self._namespace.name, RESTRICTED)
+            yield from self._steps()
+
+    def _steps(self) -> Iterator[Step]:
         self._namespace.apply(EXAMPLE / "database.yaml")
         for step, version in ((Step.INSTALL, FIRST), (Step.UPGRADE, QUICK)):
             self._deployer.release(version)
@@ -101,7 +109,7 @@ class Releases:
         for pod in self._namespace.get("pods", "--selector=app=shop")["items"]:
             if "deletionTimestamp" in pod["metadata"]:
                 continue
-            if pod["spec"]["containers"][0]["image"] == f"shop:{version}":
+            if pod["spec"]["containers"][0]["image"].endswith(f":{version}"):
                 found.append(_shop_pod(pod))
         return found
 

@@ -5,6 +5,7 @@ Version 1 is the example itself. Each later version adds a migration, and a quer
 
 from __future__ import annotations
 
+import stat
 from pathlib import Path
 from typing import NamedTuple
 
@@ -18,6 +19,8 @@ EXAMPLE = EXAMPLES / "migrations"
 FIRST, QUICK, SLOW, FAILING = VERSIONS = (1, 2, 3, 4)
 # The slow migration waits for this lock. A lock on a table would stop the old version, too.
 TAKE_LOCK = "DO GET_LOCK('slow', 3600);"
+# The content and the mode of each file in an image, by its path.
+Files = dict[str, tuple[bytes, int]]
 
 
 class Change(NamedTuple):
@@ -34,21 +37,39 @@ CHANGES = {
 }
 
 
+class Shop(NamedTuple):
+    """A variant of the shop: the name of its images, and the folder of the migrations in them."""
+
+    image: str
+    migrations: str
+
+
+SHOP = Shop("shop", "/app/migrations")
+
+
 def load_images(cluster: Cluster) -> None:
     """Import the images `shop:1` to `shop:4` into all nodes."""
     programs = _programs()
     for version in VERSIONS:
-        name = f"shop:{version}"
-        app = {path: (text.encode(), 0o644) for path, text in _app(version).items()}
-        with exclusively():
-            archive = images.archive(name, programs | app, ["/bin/sh"])
-        cluster.load(archive)
-        with exclusively():
-            for node in nodes():
-                images.add_name(node, f"{images.REGISTRY}/{name}", f"docker.io/library/{name}")
+        load_image(cluster, f"{SHOP.image}:{version}", programs | as_files(example_app(version)))
 
 
-def _app(version: int) -> dict[str, str]:
+def load_image(cluster: Cluster, name: str, files: Files, base: Path | None = None) -> None:
+    """Import an image into all nodes, under a name without a registry."""
+    with exclusively():
+        archive = images.archive(name, files, ["/bin/sh"], base)
+    cluster.load(archive)
+    with exclusively():
+        for node in nodes():
+            images.add_name(node, f"{images.REGISTRY}/{name}", f"docker.io/library/{name}")
+
+
+def as_files(texts: dict[str, str]) -> Files:
+    """Return texts as files that all users can read."""
+    return {path: (text.encode(), 0o644) for path, text in texts.items()}
+
+
+def example_app(version: int) -> dict[str, str]:
     """Return the texts in the folder `app` of a version, by path."""
     paths = sorted(path for path in (EXAMPLE / "app").rglob("*") if path.is_file())
     files = {str(path.relative_to(EXAMPLE)): path.read_text() for path in paths}
@@ -59,7 +80,7 @@ def _app(version: int) -> dict[str, str]:
     return files
 
 
-def _programs() -> dict[str, tuple[bytes, int]]:
+def _programs() -> Files:
     """Return the files that replace the base image of the example's Dockerfile."""
     client = Path(need("mariadb", "mariadb-client-core"))
     programs = {"mariadb": client, "migrate": BIN / "migrate"}
@@ -67,5 +88,5 @@ def _programs() -> dict[str, tuple[bytes, int]]:
     files = images.shared_libraries(client)
     for name, path in programs.items():
         files[f"bin/{name}"] = (path.read_bytes(), 0o755)
-    files["tmp/.keep"] = (b"", 0o644)
+    files["tmp"] = (b"", stat.S_IFDIR | 0o1777)
     return files

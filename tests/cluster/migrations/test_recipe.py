@@ -12,11 +12,12 @@ import pytest
 
 from harness.cluster.helpers import Namespace
 from harness.cluster.migrations.deployers import HelmDeployer
-from harness.cluster.migrations.versions import EXAMPLE
+from harness.cluster.migrations.django_shop import DJANGO_SHOP, load_django_images
+from harness.cluster.migrations.versions import EXAMPLE, FAILING, SLOW
 from harness.cluster.workloads import program
 from harness.fixtures import Enter
 from harness.process import CLI, run
-from tests.cluster.migrations.outcomes import assert_safe_releases
+from tests.cluster.migrations.outcomes import assert_safe_releases, tell_story
 
 pytestmark = [pytest.mark.timeout(900)]
 
@@ -25,6 +26,15 @@ pytestmark = [pytest.mark.timeout(900)]
 def test_releases_with_helm(namespace: Namespace, tmp_path: Path, enter: Enter) -> None:
     """With the guide's commands, no pod starts early and no gate blocks a pod."""
     assert_safe_releases(namespace, HelmDeployer(namespace, tmp_path, enter))
+
+
+@pytest.mark.usefixtures("services")
+def test_releases_with_django(namespace: Namespace, tmp_path: Path, enter: Enter) -> None:
+    """The same chart works with Django's path. The gate's log names the app that is behind."""
+    load_django_images(namespace.cluster)
+    deployer = HelmDeployer(namespace, tmp_path, enter, DJANGO_SHOP)
+    reports = {SLOW: "needs catalog.0003_stock", FAILING: "needs orders.0001_initial"}
+    tell_story(namespace, deployer, reports)
 
 
 @pytest.mark.parametrize(

@@ -12,18 +12,16 @@ spec:
   template:
     metadata:
       labels: {app: migrate}
+      annotations:
+        # The Job waits only for the database, never for a migration or for the shop.
+        service-precheck/wait-for: env(DATABASE_URL)#role=primary
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
-      initContainers:
-        # The Job waits only for the database, never for a migration or for the shop.
-        - name: precheck
-          image: service-precheck
-          imagePullPolicy: IfNotPresent
-          args: ["mysql://app@database/shop#password-env=DB_PASSWORD#role=primary"]
-          envFrom: [{secretRef: {name: database}}]
+      securityContext: {runAsNonRoot: true, runAsUser: 999, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: migrate
           image: shop
           command: [sh, /app/migrate.sh]
           envFrom: [{secretRef: {name: database}}]
+          securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}

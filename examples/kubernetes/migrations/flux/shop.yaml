@@ -9,28 +9,21 @@ spec:
   template:
     metadata:
       labels: {app: shop}
+      annotations:
+        # The files come from the pod's own image, so each version waits for its own schema.
+        service-precheck/wait-for: |
+          auto#login
+          env(DATABASE_URL)#migration-dir=/app-image/app/migrations
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 1
-      initContainers:
-        # The files come from the pod's own image, so each version waits for its own schema.
-        - name: copy-migrations
-          image: shop
-          command: [cp, -Rf, /app/migrations/., /migrations]
-          volumeMounts: [{name: migrations, mountPath: /migrations}]
-        - name: precheck
-          image: service-precheck
-          imagePullPolicy: IfNotPresent
-          args: ["mysql://app@database/shop#password-env=DB_PASSWORD#migration-dir=/migrations"]
-          envFrom: [{secretRef: {name: database}}]
-          volumeMounts: [{name: migrations, mountPath: /migrations}]
-      volumes:
-        - {name: migrations, emptyDir: {}}
+      securityContext: {runAsNonRoot: true, runAsUser: 999, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: shop
           image: shop
           command: [sh, /app/shop.sh]
           envFrom: [{secretRef: {name: database}}]
+          securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           readinessProbe:
             exec: {command: [test, -e, /tmp/ready]}
             periodSeconds: 1
