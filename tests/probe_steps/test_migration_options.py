@@ -189,6 +189,13 @@ def test_computed_labels(tmp_path: Path) -> None:
         needs(tmp_path, TRUSTING)
 
 
+def test_a_folder_that_contains_itself(tmp_path: Path) -> None:
+    """The gate limits the depth, so Python's stack cannot overflow."""
+    (tmp_path / "x").symlink_to(".")
+    with pytest.raises(UsageError, match="levels"):
+        needs(tmp_path)
+
+
 def test_paths_that_are_not_folders(tmp_path: Path) -> None:
     """A missing folder, a file and a pipe each give status 2."""
     os.mkfifo(tmp_path / "a.py")

@@ -100,11 +100,22 @@ def test_links_that_hide_nothing(image: Path) -> None:
     parse(f"{DIR}PATH", image / "app/*")
 
 
+def test_a_link_beside_the_matching_folders(image: Path) -> None:
+    """It matters only if the rest of the pattern matches below its destination."""
+    (image / "data").mkdir()
+    (image / "media").symlink_to("/data")
+    parse(f"{DIR}PATH", image / "*/sql")
+    (image / "data/sql").mkdir()
+    error = error_in(f"{DIR}PATH", image / "*/sql")
+    assert f"name {image}/data/sql," in error.correction
+
+
 @pytest.mark.parametrize(
     ("folder", "advice"),
     [
         ("/no/sql", "write #migration-dir=/app-image/no/sql"),
         ("/no/*/sql", "=/app-image/no/*/sql"),
+        ("/no*/sql", "=/app-image/no*/sql"),
         ("no/sql", "absolute path"),
     ],
 )

@@ -43,8 +43,8 @@ def check_option(option: AnyOption, target: Target) -> None:
             require_readable(value.partition("=")[2])
 
 
-def require_mounted(path: str) -> None:
-    """Raise UsageError unless a path really leads into the image. It need not exist there."""
+def require_reachable(path: str) -> None:
+    """Raise UsageError unless the gate can follow a path into the image. It need not exist."""
     if not is_in_image(path):
         return
     if not os.path.isdir(APP_IMAGE):
@@ -53,36 +53,44 @@ def require_mounted(path: str) -> None:
             f"for other clusters and gates, see {documentation('guides/migrations')}"
         )
         raise invalid(f"the application's image is not mounted at {APP_IMAGE}", advice)
-    if destination := _behind_absolute_links(path):
+    destination = behind_absolute_links(path)
+    if destination != path:
         problem = f"{path} leads out of the application's image, through an absolute symbolic link"
         raise invalid(problem, f"name {destination}, or make the link relative")
+    try:
+        os.stat(path)
+    except PermissionError:
+        raise _private(path) from None
+    except OSError:
+        return
 
 
 def reject_link_to_folder(path: str) -> None:
     """Raise UsageError if an absolute link in the image hides one of its folders from the gate."""
-    if is_in_image(path) and os.path.islink(path) and os.path.isdir(_behind_absolute_links(path)):
-        require_mounted(path)
+    if is_in_image(path) and os.path.islink(path) and os.path.isdir(behind_absolute_links(path)):
+        require_reachable(path)
 
 
-def _behind_absolute_links(path: str) -> str:
-    """Return what a path means to the application, or "" if it means the same to the gate.
+def behind_absolute_links(path: str) -> str:
+    """Return the path at which the gate finds what the application finds at this one.
 
     The kernel resolves an absolute link in the gate's own image, where another file may exist.
     """
-    meant = ""
+    if not is_in_image(path):
+        return path
     for _ in range(MAX_LINKS):
-        resolved = os.path.realpath(meant or path)
+        resolved = os.path.realpath(path)
         if _is_below(resolved, os.path.realpath(APP_IMAGE)):
             break
-        meant = APP_IMAGE + resolved
-    return meant
+        path = APP_IMAGE + resolved
+    return path
 
 
 def require_readable(path: str) -> None:
     """Raise UsageError unless the gate can read a file or a folder of the image."""
     if not is_in_image(path):
         return
-    require_mounted(path)
+    require_reachable(path)
     try:
         os.close(os.open(path, os.O_RDONLY | NONBLOCKING))
     except PermissionError:

@@ -122,7 +122,7 @@ def check_files(node: Node) -> None:
         if not HAS_UNIX_SOCKETS and (target.scheme.name == "unix" or target.has(UNIX_SOCKET)):
             raise invalid("the gate cannot use Unix sockets on Windows", "connect to a TCP port")
         if target.scheme.name == "file":
-            app_image.require_mounted(target.path)
+            app_image.require_reachable(target.path)
         for option in target.given_options:
             try:
                 if option.read_files:

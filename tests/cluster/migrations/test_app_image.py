@@ -111,9 +111,16 @@ def test_a_wrong_path(home: Namespace, wrong: str, advice: str) -> None:
     assert advice in why(home)
 
 
-def test_private_files(home: Namespace) -> None:
+@pytest.mark.parametrize(
+    "targets",
+    [
+        f"{DATABASE}#migration-dir=/app-image/private/migrations",
+        f"{DATABASE}\nfile:///app-image/private/migrations",
+    ],
+    ids=["option", "file"],
+)
+def test_private_files(home: Namespace, targets: str) -> None:
     """The gate names their owner, and works as that user."""
-    targets = f"{DATABASE}#migration-dir=/app-image/private/migrations"
     home.apply(shop(targets))
     wait_for_log(home, "may not read /app-image/private (owner 0:0, mode 0700)")
     wait_for_log(home, "set runAsUser")

@@ -3,9 +3,10 @@
 Unlike `glob`, they skip nothing that they cannot see into, because it may contain migrations.
 """
 
+import glob
 import os
-import re
 import stat
+from fnmatch import fnmatchcase
 from pathlib import PurePath
 from typing import NoReturn
 
@@ -16,13 +17,15 @@ from service_precheck.system.files import read_bytes
 from service_precheck.targets import app_image
 
 MAX_ENTRIES = 100_000
+MAX_DEPTH = 30
 MAX_FILE_BYTES = 1 << 25
 MOUNT = "mount or copy the application's migrations there, before the gate starts"
+_NARROW = "name the folder with only the migrations"
 
 
 def matching_folders(pattern: str) -> list[str]:
     """Return the folders with this path, at least one. A `*` matches any part of one name."""
-    app_image.require_mounted(pattern)
+    app_image.require_reachable(pattern)
     if "*" not in pattern:
         return [pattern]
     if "**" in pattern:
@@ -38,26 +41,30 @@ def matching_folders(pattern: str) -> list[str]:
         _check_count(pattern, len(folders))
     if not folders:
         advice = "correct the path; each * matches only within the name of one folder"
+        if detect_runtime() is Runtime.POD and not app_image.is_in_image(pattern):
+            advice = app_image.prefix_advice(pattern)
         raise invalid(f"no folder matches {pattern}", advice)
+    # An absolute link matters only if it leads to a match. A link such as `media` does not.
+    for folder in folders:
+        app_image.require_reachable(folder)
     return folders
 
 
 def _subfolders(parent: str, pattern: str) -> list[str]:
     """Return the visible folders in `parent` whose names match a pattern."""
-    wanted = re.compile(".*".join(map(re.escape, pattern.split("*"))))
+    wanted = "*".join(map(glob.escape, pattern.split("*")))
     try:
-        names = sorted(filter(wanted.fullmatch, filter(_is_visible, os.listdir(parent))))
-        paths = [os.path.join(parent, name) for name in names]
-        return list(filter(_is_folder, paths))
+        names = filter(_is_visible, os.listdir(app_image.behind_absolute_links(parent)))
+        paths = [os.path.join(parent, name) for name in names if fnmatchcase(name, wanted)]
+        return sorted(filter(_is_folder, paths))
     except OSError as error:
         _reject(error)
 
 
 def _is_folder(path: str) -> bool:
     """Return True for a folder, or a link to one. Raises OSError if the gate cannot tell."""
-    app_image.reject_link_to_folder(path)
     try:
-        return stat.S_ISDIR(os.stat(path).st_mode)
+        return stat.S_ISDIR(os.stat(app_image.behind_absolute_links(path)).st_mode)
     except FileNotFoundError:
         return False
 
@@ -75,6 +82,8 @@ def files_below(folder: str) -> list[str]:
         for name in (*folders, *names):
             app_image.reject_link_to_folder(os.path.join(parent, name))
         relative = PurePath(parent).relative_to(folder)
+        if len(relative.parts) > MAX_DEPTH:
+            raise invalid(f"the folder {folder} has more than {MAX_DEPTH} levels", _NARROW)
         paths += (str(relative / name) for name in names)
     return sorted(paths)
 
@@ -91,8 +100,7 @@ def read_source(path: str) -> str:
 
 def _check_count(folder: str, entries: int) -> None:
     if entries > MAX_ENTRIES:
-        advice = "name the folder with only the migrations"
-        raise invalid(f"the folder {folder} contains more than {MAX_ENTRIES} files", advice)
+        raise invalid(f"the folder {folder} contains more than {MAX_ENTRIES} files", _NARROW)
 
 
 def _is_visible(name: str) -> bool:
