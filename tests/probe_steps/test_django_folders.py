@@ -30,7 +30,7 @@ def needs(pattern: Path, options: str = "") -> NeededMigrations:
 def test_only_the_migrations_that_django_loads_count(options: str, tmp_path: Path) -> None:
     """The gate skips helper modules, apps without migrations, and folders that are not packages."""
     add_app(tmp_path / "shop", "0001_a-b.py", "_base.py", "~old.py", "0002.old.py")
-    add_app(tmp_path / "blog", "0001_a.py")
+    add_app(tmp_path / "blog", "0001_a.py", text="from base import Migration")
     add_app(tmp_path / "empty")
     add_app(tmp_path / "blocks", "operations.py", text="class MigrationHelper(Base): pass")
     add_app(tmp_path / "loose", "0001_a.py")
@@ -53,12 +53,13 @@ def test_a_star_matches_part_of_one_visible_name(tmp_path: Path) -> None:
         ("label = 'store'", "store"),
         ("label: str = 'store'  # a comment", "store"),
         ("name = 'shop'  # label = 'store'", "shop"),
+        ("class Menu(Base):\n        label = 'Store'", "shop"),
         ("menu = dict(\n        label=_('Store'),\n    )", "shop"),
         ("def ready(self):\n\n        label = name()\n    label = 'store'", "store"),
     ],
 )
 def test_the_label(body: str, label: str, tmp_path: Path) -> None:
-    """Only an attribute of a class replaces the name of the app's folder."""
+    """Only an attribute of the app's own class replaces the name of the app's folder."""
     add_app(tmp_path / "shop", "0001_a.py")
     (tmp_path / "shop/apps.py").write_text(f"class Config(AppConfig):\n    {body}\n")
     assert needs(tmp_path / "shop/migrations").ids == (f"{label}.0001_a",)

@@ -13,25 +13,27 @@ from .listing import read_source
 from .tools import DJANGO
 
 _MIGRATION_CLASS = re.compile(r"^class Migration\(", re.MULTILINE)
+_NUMBERED = re.compile(r"[0-9]{4}_")
 # A squashed migration can be so long that its syntax tree would not fit into the gate's memory.
-_PAIR = r"""\(\s*['"](\w+)['"],\s*['"]([^'"]+)['"],?\s*\)"""
-_REPLACES = re.compile(rf"^[ \t]+replaces = \[((?>(?:\s*{_PAIR},?)+))\s*\]$", re.MULTILINE)
+_REPLACES = re.compile(r"^[ \t]+replaces = \[([^\[\]]*)\]$", re.MULTILINE)
+_PAIR = re.compile(r"""\(\s*['"](\w+)['"],\s*['"]([^'"]+)['"],?\s*\)""")
 
 
-def is_package(folder: str, paths: list[str]) -> bool:
-    """Return True if a folder with these files contains migrations of Django."""
+def has_migration_class(folder: str, paths: list[str]) -> bool:
+    """Return True if one of these files in a folder shows that the tool is Django."""
     sources = (read_source(os.path.join(folder, path)) for path in _modules(paths))
     return any(map(_MIGRATION_CLASS.search, sources))
 
 
 def read_package(folder: str, paths: list[str]) -> dict[str, tuple[str, ...]]:
     """Return the id of each migration, such as `shop.0002_notes`, with the ids that it replaces."""
+    modules = _modules(paths)
     # A package with this name may contain only helper modules.
-    if not is_package(folder, paths):
+    if not any(map(_NUMBERED.match, modules)) and not has_migration_class(folder, paths):
         return {}
     label = _label(os.path.dirname(os.path.abspath(folder)))
     migrations = {}
-    for path in _modules(paths):
+    for path in modules:
         source = read_source(os.path.join(folder, path))
         migrations[f"{label}.{path.removesuffix('.py')}"] = _replaced(source)
     return migrations
@@ -47,8 +49,10 @@ def _modules(paths: list[str]) -> list[str]:
 def _replaced(source: str) -> tuple[str, ...]:
     """Return the ids in `replaces`, if it has the form that `squashmigrations` writes."""
     found = _REPLACES.search(source)
-    pairs = re.findall(_PAIR, found[1]) if found else []
-    return tuple(f"{label}.{name}" for label, name in pairs)
+    items = found[1] if found else ""
+    if _PAIR.sub("", items).strip(", \t\n"):
+        return ()
+    return tuple(f"{label}.{name}" for label, name in _PAIR.findall(items))
 
 
 def _label(app: str) -> str:
@@ -65,7 +69,7 @@ def _label(app: str) -> str:
 
 
 def _labels_in(path: str) -> set[str]:
-    """Return the values of the attribute `label` in the classes of a file."""
+    """Return the values of the attribute `label` in the classes that may configure the app."""
     source = read_source(path)
     if "label" not in source:
         return set()
@@ -74,7 +78,7 @@ def _labels_in(path: str) -> set[str]:
     except (SyntaxError, ValueError, RecursionError, MemoryError):
         raise _unknown_label(f"the gate cannot parse {path}") from None
     labels = set()
-    classes = (node for node in ast.walk(module) if isinstance(node, ast.ClassDef))
+    classes = (node for node in module.body if isinstance(node, ast.ClassDef) and node.bases)
     for statement in (statement for node in classes for statement in node.body):
         match statement:
             case (

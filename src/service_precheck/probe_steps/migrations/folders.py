@@ -46,7 +46,7 @@ def read_folders(pattern: str, tool: MigrationTool | None) -> list[MigrationFile
     found = [files for files in readings if files.ids or files.revisions]
     names = list(dict.fromkeys(files.tool.name for files in found))
     if not found:
-        wanted = ", ".join(candidate.name for candidate in candidates)
+        wanted = tool.name if tool else ", ".join(known.name for known in TOOLS if known.files)
         guide = documentation("guides/migrations")
         advice = f"name the folder that directly contains them; for other tools, see {guide}"
         raise invalid(f"the folder {pattern} contains no migrations of {wanted}", advice)
@@ -57,11 +57,10 @@ def read_folders(pattern: str, tool: MigrationTool | None) -> list[MigrationFile
 
 
 def _possible_tools(listings: dict[str, list[str]]) -> list[MigrationTool]:
-    tools = [tool for tool in TOOLS if tool.files]
-    # Django's files may look like revisions of Alembic that the gate cannot read.
-    if any(django.is_package(folder, paths) for folder, paths in listings.items()):
-        tools.remove(ALEMBIC)
-    return tools
+    # The names of Python files cannot tell Django from Alembic.
+    is_django = any(django.has_migration_class(*listing) for listing in listings.items())
+    excluded = ALEMBIC if is_django else DJANGO
+    return [tool for tool in TOOLS if tool.files and tool is not excluded]
 
 
 def _read_as(tool: MigrationTool, folder: str, paths: list[str]) -> MigrationFiles:
