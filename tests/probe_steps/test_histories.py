@@ -115,6 +115,8 @@ def test_succeeded(table: str, rows: str, migration: str) -> None:
         (RAILS, "('9'), ('11')", "10", "at 11, needs 10"),
         ("schema_migrations (version, success)", "(10, 0)", "10", "not with the columns"),
         (DJANGO, "(1, 'shop', 'a'), (2, 'auth', 'b')", "shop.b", "at shop.a, needs shop.b"),
+        (DJANGO, "(1, 'shop', '02'), (2, 'shop', '01_all')", "shop.03_c", "at shop.02,"),
+        (DJANGO, "(1, 'auth', 'a')", "shop.a", "nothing for the app shop, needs shop.a"),
     ],
 )
 def test_not_succeeded(table: str, rows: str, migration: str, seen: str) -> None:

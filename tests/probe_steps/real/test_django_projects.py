@@ -188,3 +188,14 @@ def test_a_new_database(project: Project, postgresql: PostgreSQL, tmp_path: Path
     outside = {"admin", "auth", "contenttypes", "sites", "taggit"}
     applied = {f"{app}.{name}" for app, name in site.applied() if app not in outside}
     assert set(read_needs(target).ids) == applied
+
+
+def test_an_app_that_is_not_installed(postgresql: PostgreSQL, tmp_path: Path) -> None:
+    """Here the gate differs from Django, as the guide says. Its hint names the reason."""
+    patterns = (*DJANGO_CMS.patterns, "django/contrib/flatpages/migrations")
+    site = Site(DJANGO_CMS._replace(patterns=patterns), postgresql, tmp_path)
+    site.migrate()
+    assert site.is_migrated()
+    verdict = probe(site.target, Shared(), timeout=30)
+    assert verdict.cause == Cause.MIGRATION_PENDING
+    assert "flatpages is not in INSTALLED_APPS" in verdict.hint

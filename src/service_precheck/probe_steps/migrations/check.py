@@ -60,6 +60,10 @@ def _check_history(
     missing = [name for name in needs.ids if name not in skipped and not history.includes(name)]
     if not missing:
         return f"has {tool.name}'s migration {_listed(needs.ids[::-1])}"
+    if app := printable(history.skipped_app(missing[0]), 100):
+        seen = f"{subject} has applied nothing for the app {app}, needs {_listed(missing)}"
+        hint = f"{WHO_MIGRATES}; if {app} is not in INSTALLED_APPS, do not wait for that app"
+        raise blocked(Cause.MIGRATION_PENDING, seen, hint)
     seen = _behind(subject, history.latest(missing[0]), missing)
     full_id = _full_id(missing[0], history)
     if full_id and not history.unfinished:

@@ -51,6 +51,10 @@ class History(ABC):
         """Return the id to compare with a `needed` one in a message, or "" if there is none."""
         return next(reversed(self.applied), "")
 
+    def skipped_app(self, needed: str) -> str:
+        """Return the app of a `needed` migration if only other apps have rows, or else ""."""
+        return ""
+
 
 def version_of(text: str) -> tuple[int, ...]:
     """Return the numbers in a VERSION. As in Flyway, 1.1, 001_1 and 1.1.0 are the same."""
@@ -177,4 +181,7 @@ class DjangoHistory(History):
         app = needed.partition(".")[0]
         # The names are numbered. The last row may be that of an old squashed migration.
         names = (name for name in self.applied if name.startswith(f"{app}."))
-        return max(names, default=super().latest(needed))
+        return max(names, default="")
+
+    def skipped_app(self, needed: str) -> str:
+        return needed.partition(".")[0] if self.applied and not self.latest(needed) else ""
