@@ -71,6 +71,28 @@ def test_a_folder_that_cannot_exist(manifest: Json, folder: str, remedy: str) ->
     assert remedy in finding.remedy
 
 
+def test_a_mount_that_replaces_the_image() -> None:
+    """The policy adds no volume then, so the remedy names this mount."""
+    manifest = annotated(workload("shop"), f"{DIR}/app-image/sql")
+    (app,) = manifest["spec"]["template"]["spec"]["containers"]
+    app["volumeMounts"] = [{"name": "certs", "mountPath": "/app-image/certs"}]
+    (finding,) = found_in(manifest)
+    assert "the folder /app-image/sql," in finding.problem
+    assert "the mount /app-image/certs," in finding.remedy
+
+
+@pytest.mark.parametrize(
+    ("reference", "levels"), [("shop:1", [Level.WARNING]), ("shop:2", []), ("shop-sql:1", [])]
+)
+def test_the_image_of_another_version(reference: str, levels: list[Level]) -> None:
+    """With the files of an older version, the gate would open too early."""
+    manifest = with_gate(f"{DIR}/app-image/sql", "/app-image")
+    pod = manifest["spec"]["template"]["spec"]
+    pod["containers"][0]["image"] = "shop:2"
+    pod["volumes"] = [{"name": "files", "image": {"reference": reference}}]
+    assert [finding.level for finding in found_in(manifest)] == levels
+
+
 def test_an_open_gate_needs_no_folder() -> None:
     """The policy adds no volume then."""
     manifest = annotated(workload("shop"), f"{DIR}/app-image/sql")
