@@ -46,10 +46,15 @@ GOAL = Goal(40, subject=APP_IMAGE)
 
 
 class Run(NamedTuple):
-    """The plan for one pod. Its image and its Service have the same `name` as the pod."""
+    """The plan for one pod. Its image has the same `name` as the pod."""
 
     name: str
     variant: str
+
+    @property
+    def server(self) -> str:
+        """The name of the pod's own Service."""
+        return f"{self.name}-server"
 
 
 class Result(NamedTuple):
@@ -71,7 +76,7 @@ def measure(programs: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     archives = {run.name: _image(run.name) for run in runs}
     with running_cluster() as cluster, Namespace(cluster, "new-node") as namespace:
         cluster.load(competitor_images.wait4x(programs))
-        service.start_server(namespace, [run.name for run in runs])
+        service.start_server(namespace, [run.server for run in runs])
         with installed(namespace), slow_registry(cluster, archives, PULL_SECONDS):
             results = _run_all(namespace, runs)
 
@@ -109,7 +114,7 @@ def _start(namespace: Namespace, run: Run) -> tuple[float, float]:
     created, began = time.time(), time.monotonic()
     namespace.apply(_pod(run))
     time.sleep(max(0, began + SERVER_SECONDS - time.monotonic()))
-    usable = service.add_endpoint(namespace, run.name, Network(namespace.cluster.first))
+    usable = service.add_endpoint(namespace, run.server, Network(namespace.cluster.first))
     return created, usable - began
 
 
@@ -147,10 +152,10 @@ def _image(name: str) -> Path:
 
 def _pod(run: Run) -> Object:
     """Return the pod of a run. Its application exits if it cannot connect to the server."""
-    script = f"nc -w 2 {run.name} 80 </dev/null && echo running && exec sleep infinity"
+    script = f"nc -w 2 {run.server} 80 </dev/null && echo running && exec sleep infinity"
     app = {"name": "app", "image": f"{LOCAL_REGISTRY}/{run.name}:1", "args": ["-c", script]}
     pod = new("Pod", run.name, spec={"nodeName": nodes()[0].name, "containers": [app]})
-    server = f"{run.name}:80"
+    server = f"{run.server}:80"
     if run.variant == APP_IMAGE:
         pod["metadata"]["annotations"] = {WAIT_FOR: f"{server}\nfile:///app-image/{MIGRATION}"}
     elif run.variant == ANNOTATION:
