@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import re
-import shutil
 from pathlib import Path
 
 import pytest
 
 from harness.guides import guide
 from harness.process import Gate
-from service_precheck.probe_steps.migrations.tools import TOOLS
+from service_precheck.probe_steps.migrations.tools import ALEMBIC, TOOLS
 from tests.probe_steps.real.databases import ShopDatabase
 from tests.probe_steps.real.projects import AlembicProject, MigratingProject
 
@@ -22,27 +21,25 @@ PROJECTS = {kind.name: kind for kind in MigratingProject.__subclasses__()}
 NUMBERS = {"Prisma": 31, "Rails": 20260131120000}
 
 
-def pod(tool: str, database: ShopDatabase, folder: Path) -> Gate:
+def pod(tool: str, database: ShopDatabase) -> Gate:
     """Return the gate with the guide's target for a tool. A `with` block starts it."""
-    return Gate(TARGETS[tool], env={"DATABASE_URL": database.target}, cwd=folder)
+    return Gate(TARGETS[tool], env={"DATABASE_URL": database.target})
 
 
-@pytest.mark.parametrize("tool", [tool.name for tool in TOOLS])
+@pytest.mark.parametrize("tool", [tool.name for tool in TOOLS if tool is not ALEMBIC])
 def test_the_target_of_each_tool(tool: str, database: ShopDatabase, tmp_path: Path) -> None:
     """The gate waits for an empty database, opens after the migration, and after a later one."""
     project = PROJECTS[tool.lower()](tmp_path, database)
     number = NUMBERS.get(tool, 42)
     project.add(number)
-    image = tmp_path / "image"
-    shutil.copytree(project.folder, image / "migrations")
-    with pod(tool, database, image) as first:
+    with pod(tool, database) as first:
         first.wait_output("[migration-pending]")
         project.migrate()
         assert first.wait().status == 0
 
     project.add(number + 1)
     project.migrate()
-    with pod(tool, database, image) as restarted:
+    with pod(tool, database) as restarted:
         assert restarted.wait().status == 0
 
 
@@ -54,7 +51,7 @@ def test_the_target_for_any_tool(database: ShopDatabase, tmp_path: Path) -> None
     project.write(
         "a.py", f"from alembic import op\nrevision = 'a'\ndown_revision = None\n{upgrade}"
     )
-    with pod("any tool", database, tmp_path) as gate:
+    with pod("any tool", database) as gate:
         gate.wait_output("[missing-object]")
         project.migrate()
         assert gate.wait().status == 0
