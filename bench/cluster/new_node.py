@@ -39,8 +39,9 @@ PULL_SECONDS = 30
 SERVER_SECONDS = 30
 # The measure fails if a pull or a server misses its time by more than this.
 TOLERANCE_SECONDS = 1.5
-# The kubelet looks at its containers once a second. The fraction spreads the runs over that second.
-STAGGER_SECONDS = 10.618
+# containerd downloads at most three layers at a time, so only a few runs may overlap. The kubelet
+# looks at its containers once a second, and the fraction spreads the runs over that second.
+STAGGER_SECONDS = 32.618
 MIGRATION = "app/migrations/1_a.up.sql"
 GOAL = Goal(40, subject=APP_IMAGE)
 
