@@ -54,12 +54,13 @@ def test_a_star_matches_part_of_one_visible_name(tmp_path: Path) -> None:
         ("label: str = 'store'  # a comment", "store"),
         ("name = 'shop'  # label = 'store'", "shop"),
         ("class Menu(Base):\n        label = 'Store'", "shop"),
+        ("pass\nif NEW:\n  class Mixin:\n    label = 'store'", "store"),
         ("menu = dict(\n        label=_('Store'),\n    )", "shop"),
         ("def ready(self):\n\n        label = name()\n    label = 'store'", "store"),
     ],
 )
 def test_the_label(body: str, label: str, tmp_path: Path) -> None:
-    """Only an attribute of the app's own class replaces the name of the app's folder."""
+    """Only an attribute of an outermost class replaces the name of the app's folder."""
     add_app(tmp_path / "shop", "0001_a.py")
     (tmp_path / "shop/apps.py").write_text(f"class Config(AppConfig):\n    {body}\n")
     assert needs(tmp_path / "shop/migrations").ids == (f"{label}.0001_a",)

@@ -6,6 +6,7 @@ The rules are those of `django.db.migrations.loader`. The functions raise UsageE
 import ast
 import os
 import re
+from collections.abc import Iterator
 
 from service_precheck.core.errors import UsageError, invalid
 
@@ -69,7 +70,7 @@ def _label(app: str) -> str:
 
 
 def _labels_in(path: str) -> set[str]:
-    """Return the values of the attribute `label` in the classes that may configure the app."""
+    """Return the values of the attribute `label` in the outermost classes of a file."""
     source = read_source(path)
     if "label" not in source:
         return set()
@@ -78,8 +79,7 @@ def _labels_in(path: str) -> set[str]:
     except (SyntaxError, ValueError, RecursionError, MemoryError):
         raise _unknown_label(f"the gate cannot parse {path}") from None
     labels = set()
-    classes = (node for node in module.body if isinstance(node, ast.ClassDef) and node.bases)
-    for statement in (statement for node in classes for statement in node.body):
+    for statement in _class_statements(module):
         match statement:
             case (
                 ast.Assign(targets=[ast.Name("label")], value=value)
@@ -89,6 +89,15 @@ def _labels_in(path: str) -> set[str]:
                     raise _unknown_label(f"label is not a literal in {path}")
                 labels.add(value.value)
     return labels
+
+
+def _class_statements(node: ast.AST) -> Iterator[ast.stmt]:
+    """Yield the statements of each class that is not inside another class."""
+    for child in ast.iter_child_nodes(node):
+        if isinstance(child, ast.ClassDef):
+            yield from child.body
+        elif isinstance(child, ast.If | ast.Try | ast.ExceptHandler):
+            yield from _class_statements(child)
 
 
 def _unknown_label(problem: str) -> UsageError:

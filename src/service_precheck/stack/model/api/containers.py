@@ -93,7 +93,8 @@ class Container(Fields, frozen=True, eq=False):
     @property
     def image_name(self) -> str:
         """The image without its registry, path, tag and digest, such as `postgres`."""
-        return name_of_image(self.image)
+        without_digest = self.image.partition("@")[0]
+        return without_digest.rpartition("/")[2].partition(":")[0]
 
     @property
     def probes(self) -> list[Probe]:
@@ -156,9 +157,3 @@ class ContainerStatus(Fields, frozen=True):
     restart_count: int = 0
     state: ContainerState = ContainerState()
     last_state: ContainerState = ContainerState()
-
-
-def name_of_image(reference: str) -> str:
-    """Return an image without its registry, path, tag and digest."""
-    without_digest = reference.partition("@")[0]
-    return without_digest.rpartition("/")[2].partition(":")[0]
