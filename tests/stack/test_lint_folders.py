@@ -82,7 +82,15 @@ def test_a_mount_that_replaces_the_image() -> None:
 
 
 @pytest.mark.parametrize(
-    ("reference", "levels"), [("shop:1", [Level.WARNING]), ("shop:2", []), ("shop-sql:1", [])]
+    ("reference", "levels"),
+    [
+        ("shop:1", [Level.WARNING]),
+        ("shop", [Level.WARNING]),
+        ("shop:2", []),
+        ("shop:2@sha256:ab", []),
+        ("shop@sha256:ab", []),
+        ("migrations/shop:1", []),
+    ],
 )
 def test_the_image_of_another_version(reference: str, levels: list[Level]) -> None:
     """With the files of an older version, the gate would open too early."""

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import posixpath
+import re
 from collections.abc import Iterator
 from fnmatch import fnmatchcase
 
 from service_precheck.core.project import documentation
 from service_precheck.stack.lint.findings import Finding, Level, Rule
-from service_precheck.stack.model.api.containers import name_of_image
 from service_precheck.stack.model.api.injection import is_injected, is_opened
 from service_precheck.stack.model.api.sources import VolumeMount
 from service_precheck.stack.model.containers.gates import gate, is_gate
@@ -16,6 +16,9 @@ from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.targets.app_image import APP_IMAGE, is_in_image, prefix_advice
 
 from .programs import has_only_our_files
+
+# This matches `shop`, `shop:2` and `shop:2@DIGEST`, but not `shop@DIGEST`, whose tag is unknown.
+_TAGGED = re.compile(r"(?P<repository>[^@]+?)(:(?P<tag>[\w.-]+)(@.*)?)?")
 
 
 def check_folders(container: ResolvedContainer) -> Iterator[Finding]:
@@ -48,11 +51,19 @@ def _other_versions(mounts: list[VolumeMount], container: ResolvedContainer) -> 
     pod = workload.template.spec
     for volume in (pod.volume(mount.name) for mount in mounts):
         mounted = volume.image.reference if volume.image else ""
-        running = [app.image for app in pod.containers if app.image_name == name_of_image(mounted)]
-        if mounted and running and mounted not in running:
+        running = [app.image for app in pod.containers if _is_other_version(app.image, mounted)]
+        if running and all(app.image != mounted for app in pod.containers):
             problem = f"the gate {container.name} reads {mounted}, but the pod runs {running[0]}"
             remedy = f"set the reference of the volume {volume.name} to {running[0]}"
             yield Finding(Level.WARNING, Rule.FOLDER, workload, problem, remedy)
+
+
+def _is_other_version(image: str, other: str) -> bool:
+    """Return True if two images have the same repository, but different tags."""
+    first, second = _TAGGED.fullmatch(image), _TAGGED.fullmatch(other)
+    if not first or not second or first["repository"] != second["repository"]:
+        return False
+    return (first["tag"] or "latest") != (second["tag"] or "latest")
 
 
 def _mount_in_image(container: ResolvedContainer) -> str:
