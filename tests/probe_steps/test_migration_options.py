@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import UsageError
+from service_precheck.probe_steps.migrations.listing import MAX_DEPTH
 from service_precheck.probe_steps.migrations.needed import NeededMigrations
 from service_precheck.probe_steps.migrations.needs import (
     MIGRATION_TABLE,
@@ -189,9 +190,12 @@ def test_computed_labels(tmp_path: Path) -> None:
         needs(tmp_path, TRUSTING)
 
 
-def test_a_folder_that_contains_itself(tmp_path: Path) -> None:
-    """The gate limits the depth, so Python's stack cannot overflow."""
-    (tmp_path / "x").symlink_to(".")
+def test_deep_folders(tmp_path: Path) -> None:
+    """A link to the folder itself does no harm. A limit on the depth protects Python's stack."""
+    write(tmp_path, "1_a.up.sql")
+    (tmp_path / "current").symlink_to(".")
+    assert needs(tmp_path).ids == ("1",)
+    write(tmp_path, "x/" * (MAX_DEPTH + 1) + "README")
     with pytest.raises(UsageError, match="levels"):
         needs(tmp_path)
 

@@ -78,7 +78,7 @@ def test_links(image: Path, tmp_path: Path, form: str) -> None:
     (image / "absolute").symlink_to(tmp_path)
     error = error_in(form, image / "absolute/sql")
     assert "absolute symbolic link" in error.problem
-    assert f"name {image}{tmp_path}/sql," in error.correction
+    assert error.correction.endswith(f"name {image}{tmp_path}/sql")
 
 
 @pytest.mark.parametrize("pattern", ["app/sql", "app/sql/*"])
@@ -89,7 +89,7 @@ def test_a_link_that_hides_migrations(image: Path, pattern: str) -> None:
     (image / "app/sql/more").symlink_to("/current")
     error = error_in(f"{DIR}PATH", image / pattern)
     assert f"{image}/app/sql/more leads out" in error.problem
-    assert f"name {image}/store," in error.correction
+    assert error.correction.endswith(f"name {image}/store")
 
 
 def test_links_that_hide_nothing(image: Path) -> None:
@@ -104,10 +104,11 @@ def test_a_link_beside_the_matching_folders(image: Path) -> None:
     """It matters only if the rest of the pattern matches below its destination."""
     (image / "data").mkdir()
     (image / "media").symlink_to("/data")
+    (image / "loop").symlink_to("loop")
     parse(f"{DIR}PATH", image / "*/sql")
     (image / "data/sql").mkdir()
     error = error_in(f"{DIR}PATH", image / "*/sql")
-    assert f"name {image}/data/sql," in error.correction
+    assert error.correction.endswith(f"name {image}/data/sql")
 
 
 @pytest.mark.parametrize(

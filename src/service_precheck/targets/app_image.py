@@ -56,7 +56,7 @@ def require_reachable(path: str) -> None:
     destination = behind_absolute_links(path)
     if destination != path:
         problem = f"{path} leads out of the application's image, through an absolute symbolic link"
-        raise invalid(problem, f"name {destination}, or make the link relative")
+        raise invalid(problem, f"make the link relative, or name {destination}")
     try:
         os.stat(path)
     except PermissionError:
@@ -66,9 +66,11 @@ def require_reachable(path: str) -> None:
 
 
 def reject_link_to_folder(path: str) -> None:
-    """Raise UsageError if an absolute link in the image hides one of its folders from the gate."""
-    if is_in_image(path) and os.path.islink(path) and os.path.isdir(behind_absolute_links(path)):
-        require_reachable(path)
+    """Raise UsageError if a link in the image may hide one of its folders from the gate."""
+    if not (is_in_image(path) and os.path.islink(path)):
+        return
+    destination = behind_absolute_links(path)
+    require_reachable(path if os.path.isdir(destination) else destination)
 
 
 def behind_absolute_links(path: str) -> str:
@@ -103,7 +105,7 @@ def require_readable(path: str) -> None:
 
 def _private(path: str) -> UsageError:
     """Return the error for a path that belongs to the image's USER, which the gate lacks."""
-    obstacle = path
+    obstacle = os.path.realpath(path)
     while not os.path.lexists(obstacle):
         obstacle = os.path.dirname(obstacle)
     found = os.lstat(obstacle)

@@ -36,11 +36,13 @@ def home(namespace: Namespace) -> Iterator[Namespace]:
         {
             "app/migrations/1_products.up.sql": "",
             "app/settings.env": "REDIS_URL=redis://cache\n",
+            "linked/1_products.up.sql": "",
             "private/migrations/1_products.up.sql": "",
         }
     )
     files |= {f"bin/{name}": (BUSYBOX.read_bytes(), 0o755) for name in ("cp", "sleep")}
     files |= {"private": (b"", stat.S_IFDIR | 0o700), "current": (b"/app", stat.S_IFLNK | 0o777)}
+    files["linked/more"] = (b"../private/migrations", stat.S_IFLNK | 0o777)
     load_image(namespace.cluster, IMAGE, files)
     namespace.apply(new("Secret", "database", stringData={"DATABASE_URL": "mysql://app:a@db/shop"}))
     with installed(namespace):
@@ -116,8 +118,9 @@ def test_a_wrong_path(home: Namespace, wrong: str, advice: str) -> None:
     [
         f"{DATABASE}#migration-dir=/app-image/private/migrations",
         f"{DATABASE}\nfile:///app-image/private/migrations",
+        f"{DATABASE}#migration-dir=/app-image/linked",
     ],
-    ids=["option", "file"],
+    ids=["option", "file", "link"],
 )
 def test_private_files(home: Namespace, targets: str) -> None:
     """The gate names their owner, and works as that user."""

@@ -3,6 +3,7 @@
 Unlike `glob`, they skip nothing that they cannot see into, because it may contain migrations.
 """
 
+import errno
 import glob
 import os
 import stat
@@ -17,9 +18,11 @@ from service_precheck.system.files import read_bytes
 from service_precheck.targets import app_image
 
 MAX_ENTRIES = 100_000
-MAX_DEPTH = 30
+# Linux ends a loop of links after 40 levels.
+MAX_DEPTH = 100
 MAX_FILE_BYTES = 1 << 25
 MOUNT = "mount or copy the application's migrations there, before the gate starts"
+_LEADS_NOWHERE = errno.ENOENT, errno.ENOTDIR, errno.ELOOP
 _NARROW = "name the folder with only the migrations"
 
 
@@ -65,8 +68,10 @@ def _is_folder(path: str) -> bool:
     """Return True for a folder, or a link to one. Raises OSError if the gate cannot tell."""
     try:
         return stat.S_ISDIR(os.stat(app_image.behind_absolute_links(path)).st_mode)
-    except FileNotFoundError:
-        return False
+    except OSError as error:
+        if error.errno in _LEADS_NOWHERE:
+            return False
+        raise
 
 
 def files_below(folder: str) -> list[str]:
@@ -104,7 +109,7 @@ def _check_count(folder: str, entries: int) -> None:
 
 
 def _is_visible(name: str) -> bool:
-    return not name.startswith(".") and name != "lost+found"
+    return not name.startswith(".") and name not in ("lost+found", "__pycache__")
 
 
 def _reject(error: OSError) -> NoReturn:
