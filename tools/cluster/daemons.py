@@ -198,6 +198,9 @@ bin_dir = "/usr/lib/cni"
 conf_dir = "{self.folder}/cni"
 [{cri}.registry]
 config_path = "{self.folder}/registries"
+# The nodes share /run, so they would race for NRI's socket.
+[plugins."io.containerd.nri.v1.nri"]
+disable = true
 """
 
     def _cni(self) -> dict[str, object]:
