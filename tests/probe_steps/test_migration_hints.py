@@ -32,6 +32,8 @@ def folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         file = Path(name, tool.example_file or "README")
         file.parent.mkdir(parents=True)
         file.write_text("revision = 'a'")
+    # Django reads only packages.
+    Path("django", "__init__.py").touch()
 
 
 def parse(text: str) -> Target:
