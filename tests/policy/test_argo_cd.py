@@ -28,7 +28,7 @@ from harness.cluster.policy import (
 )
 from harness.cluster.workloads import job, server, workload
 from harness.deploy import image_fields
-from harness.guides import commands, guide
+from harness.guides import commands, guide, section
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
 from service_precheck.stack.model.start.orders import ARGO_HOOK, WAVE
 from tools.cluster import argo_cd
@@ -89,10 +89,19 @@ def sync(shop: Object, namespace: Namespace) -> Object:
     return namespace.pod("shop")
 
 
+def follow(cluster: Cluster, heading: str) -> str:
+    """Run the kubectl commands in one section of the guide. Return the output of the last one."""
+    steps = commands(section(guide("argo-cd"), heading))
+    *_, output = (cluster.kubectl(*words) for _, *words in steps)
+    return output
+
+
 def test_the_guide(cluster: Cluster, namespace: Namespace) -> None:
     """The shop does not restart. The runbook's value then switches the policy off."""
-    steps = [words[1:] for words in commands(guide("argo-cd")) if words[0] == "kubectl"]
-    *_, log = (cluster.kubectl(*words) for words in steps)
+    follow(cluster, "2. Install the policy")
+    # This is the guide's pause. The API server reloads its policies only once a second.
+    wait_for_policy(namespace, is_active=True)
+    log = follow(cluster, "3. Annotate the pods")
     assert "GET /hostname returned 200" in log
     restarts = "--output=jsonpath={..restartCount}"
     assert set(cluster.kubectl("-n=shop", "get", "pods", restarts).split()) == {"0"}
