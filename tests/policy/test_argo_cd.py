@@ -92,8 +92,8 @@ def sync(shop: Object, namespace: Namespace) -> Object:
 def follow(cluster: Cluster, heading: str) -> str:
     """Run the kubectl commands in one section of the guide. Return the output of the last one."""
     steps = commands(section(guide("argo-cd"), heading))
-    *_, output = (cluster.kubectl(*words) for _, *words in steps)
-    return output
+    outputs = [cluster.kubectl(*words[1:]) for words in steps]
+    return outputs[-1]
 
 
 def test_the_guide(cluster: Cluster, namespace: Namespace) -> None:
