@@ -219,6 +219,26 @@ def test_the_risk_of_a_job(awaited: Json, fact: str) -> None:
     assert fact in finding.problem
 
 
+def test_one_warning_for_each_rule() -> None:
+    """A warning names all its objects once, each with its own risk and its safe target."""
+    jobs = ["kube://job/setup-v2", "kube://job/seed-v2", "kube://job/migrate"]
+    deployments = ["kube://deploy/api", "kube://other/deploy/cart"]
+    client = workload("shop", *jobs, *deployments)
+    (gate,) = client["spec"]["template"]["spec"]["initContainers"]
+    with_pod(client, initContainers=[gate, gate | {"name": "again"}])
+    about_jobs, about_rollouts = found(client, job("setup-v2"), job("seed-v2"))
+    assert about_jobs.rule is Rule.JOB
+    assert f"{jobs[0]} and {jobs[1]}, but the next release" in about_jobs.problem
+    assert f"{jobs[2]}, but the previous release" in about_jobs.problem
+    assert re.findall(rf"(\S+){TIMEOUT}", about_jobs.remedy) == jobs
+    assert about_rollouts.rule is Rule.ROLLOUT
+    assert re.findall(r"deployment/\w+", about_rollouts.problem) == [
+        "deployment/api",
+        "deployment/cart",
+    ]
+    assert about_rollouts.remedy.endswith(f" kube://service/api and {deployments[1]}{ONE_POD}")
+
+
 def test_a_job_that_runs_once_and_stays() -> None:
     """Its result is still right in later releases."""
     assert found(job("s3-bucket"), workload("shop", "kube://job/s3-bucket")) == []

@@ -1,6 +1,7 @@
 """Make text and durations safe and easy to read."""
 
 import re
+from collections.abc import Iterable
 from urllib.parse import unquote
 
 
@@ -82,3 +83,11 @@ def counted(number: int, noun: str) -> str:
     if number == 1:
         return f"1 {noun}"
     return f"{number} {noun}s"
+
+
+def listed(names: Iterable[object], word: str = "and") -> str:
+    """Return `a`, `a and b`, or `a, b and c`."""
+    texts = list(map(str, names))
+    if len(texts) < 2:
+        return "".join(texts)
+    return f"{', '.join(texts[:-1])} {word} {texts[-1]}"

@@ -21,6 +21,7 @@ from service_precheck.stack.lint.upgrades.jobs import check_job
 from service_precheck.stack.lint.upgrades.quorums import check_count, check_members
 from service_precheck.stack.lint.upgrades.requirements import unlimited_waits
 from service_precheck.stack.lint.upgrades.rollouts import check_replicas, check_rollout
+from service_precheck.stack.lint.upgrades.unsafe import UnsafeWait, merged_warnings
 from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.model.containers.resolved import resolved_containers
 from service_precheck.stack.model.needs.edges import Edge, needs
@@ -101,11 +102,11 @@ def _of_workload(workload: Workload, stack: Stack) -> Iterator[Finding]:
         # An injected gate has only the sources of the application.
         if not is_injected(container.spec):
             yield from check_sources(container)
-    yield from _check_upgrades(workload, stack)
+    yield from merged_warnings(workload, _unsafe_waits(workload, stack))
 
 
-def _check_upgrades(workload: Workload, stack: Stack) -> Iterator[Finding]:
-    """Yield a warning for each wait that is unsafe when a pod is replaced."""
+def _unsafe_waits(workload: Workload, stack: Stack) -> Iterator[UnsafeWait]:
+    """Yield each wait that is unsafe when a pod is replaced."""
     all_required = list(unlimited_waits(workload, stack))
     for required in all_required:
         yield from check_job(required, stack)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from service_precheck.stack.lint.findings import Finding, Rule
+from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.model.needs.edges import address_edges
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.migrations import is_migration
@@ -18,6 +18,7 @@ from service_precheck.stack.model.start.orders import ARGO_HOOK
 from service_precheck.targets.target import ON_TIMEOUT, TIMEOUT, Target
 
 from .requirements import RequiredTarget
+from .unsafe import UnsafeWait
 
 # This is half of a Deployment's default progress deadline.
 _TIMEOUT_SECONDS = 300.0
@@ -34,8 +35,8 @@ _REPLACING_ANNOTATIONS = {
 }
 
 
-def check_job(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
-    """Yield a warning if a target needs a Job that can disappear, or be outdated."""
+def check_job(required: RequiredTarget, stack: Stack) -> Iterator[UnsafeWait]:
+    """Yield the wait if its target needs a Job that can disappear, or be outdated."""
     spec = required.spec
     if spec is None or required.lifetime is not Lifetime.TASK:
         return
@@ -46,11 +47,15 @@ def check_job(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
     risk = _risk(spec.name, job, required.client)
     if not risk:
         return
-    problem = f"it waits for {required.target.address()}, but {risk}"
-    best = _wait_for_result(job, required.client, stack)
-    fallback = required.advice(_with_timeout(required.target))
-    remedy = f"{best}; or, to start without the Job after a timeout, {fallback}"
-    yield required.warning(Rule.JOB, problem, remedy)
+    yield UnsafeWait(
+        required,
+        Rule.JOB,
+        awaited=required.target.address(),
+        risk=f"but {risk}",
+        better=_wait_for_result(job, required.client, stack),
+        condition="or, to start anyway after a timeout",
+        safe=_with_timeout(required.target),
+    )
 
 
 def _risk(name: str, job: Workload | None, client: Workload) -> str:
@@ -59,11 +64,11 @@ def _risk(name: str, job: Workload | None, client: Workload) -> str:
     if deletion:
         return f"{deletion}, and then no new pod can start"
     if _VERSION.search(name):
-        return "the next release may remove this Job, and then no pod of this release can start"
+        return "the next release may remove such a Job, and then no pod of this release can start"
     if job is None or is_migration(job) or _are_released_together(job, client):
         return "the previous release's Job can end the wait too early, and a failed Job blocks pods"
     if _is_replaced(job):
-        return "an upgrade can replace this Job, and no new pod can start until it succeeds again"
+        return "an upgrade can replace such a Job, and no new pod can start until it succeeds again"
     return ""
 
 
@@ -83,11 +88,11 @@ def _releases(workload: Workload) -> set[tuple[str, str]]:
 def _deletion(job: Workload) -> str:
     """Return who deletes a Job after its success, or ""."""
     if job.spec.ttl_seconds_after_finished is not None:
-        return "Kubernetes deletes this Job (ttlSecondsAfterFinished)"
+        return "Kubernetes deletes such a Job (ttlSecondsAfterFinished)"
     if _has_delete_policy(job, HOOK, "hook-succeeded"):
-        return "Helm deletes this hook (hook-succeeded)"
+        return "Helm deletes such a hook (hook-succeeded)"
     if _has_delete_policy(job, ARGO_HOOK, "HookSucceeded"):
-        return "Argo CD deletes this hook (HookSucceeded)"
+        return "Argo CD deletes such a hook (HookSucceeded)"
     return ""
 
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from service_precheck.catalogue.rows import MIN_QUORUM_SIZE
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.discovery.words import products_in
-from service_precheck.stack.lint.findings import Finding, Rule
+from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.model.names.hosts import MEMBER, service_at
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
@@ -19,6 +19,7 @@ from service_precheck.targets.options.readiness import BROKERS, MIN, MIN_MEMBERS
 from service_precheck.targets.target import OUTERMOST, Target
 
 from .requirements import RequiredTarget
+from .unsafe import UnsafeWait
 
 # The option with which each scheme counts members.
 _COUNTS = {
@@ -51,15 +52,22 @@ def _suggests_quorum(names: list[str], ports: list[int | None]) -> bool:
     return any(known.has_quorum for known in named + at_ports)
 
 
-def quorum_warning(required: RequiredTarget, name: str, size: int, safe: Target | str) -> Finding:
-    """Return the warning about a wait for all `size` members of the cluster `name`."""
-    problem = f"it waits for all {size} members of {name}, so it cannot start while one is down"
-    remedy = f"if a majority is enough, {required.advice(safe)}"
-    return required.warning(Rule.QUORUM, problem, remedy)
+def wait_for_members(
+    required: RequiredTarget, name: str, size: int, safe: Target | str
+) -> UnsafeWait:
+    """Return the wait for all `size` members of the cluster `name`."""
+    return UnsafeWait(
+        required,
+        Rule.QUORUM,
+        awaited=f"all {size} members of {name}",
+        risk="so it cannot start while one is down",
+        condition="if a majority is enough",
+        safe=safe,
+    )
 
 
-def check_count(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
-    """Yield a warning if an option such as `#voters=` counts every member."""
+def check_count(required: RequiredTarget, stack: Stack) -> Iterator[UnsafeWait]:
+    """Yield the wait if an option such as `#voters=` counts every member."""
     target = required.target
     option = _COUNTS.get(target.scheme.name)
     if option is None or target.is_set(ALL):
@@ -69,11 +77,11 @@ def check_count(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
         return
     if target[option] == server.replicas and is_quorum(server, stack):
         safe = target.with_option(option, majority(server.replicas))
-        yield quorum_warning(required, server.name, server.replicas, safe)
+        yield wait_for_members(required, server.name, server.replicas, safe)
 
 
-def check_members(all_required: list[RequiredTarget], stack: Stack) -> Iterator[Finding]:
-    """Yield a warning for each cluster whose members all have their own target."""
+def check_members(all_required: list[RequiredTarget], stack: Stack) -> Iterator[UnsafeWait]:
+    """Yield a wait for each cluster whose members all have their own target."""
     clusters = defaultdict[tuple[str, object], dict[str, RequiredTarget]](dict)
     for required in all_required:
         target = required.target
@@ -86,7 +94,7 @@ def check_members(all_required: list[RequiredTarget], stack: Stack) -> Iterator[
         members = list(by_ordinal.values())
         if _are_whole_quorum(name, members, stack):
             safe = f"quorum({', '.join(map(_in_group, members))})"
-            yield quorum_warning(members[0], name, len(members), safe)
+            yield wait_for_members(members[0], name, len(members), safe)
 
 
 def _are_whole_quorum(name: str, members: list[RequiredTarget], stack: Stack) -> bool:

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from service_precheck.protocols.kube.options import Spec, names_cluster
-from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.lint.objects import similar_objects
 from service_precheck.stack.model.names.targets import name_of, named_by
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
@@ -64,16 +63,6 @@ class RequiredTarget:
         """Return True if the files have an object that resembles the one in a `kube:` target."""
         wanted = name_of(self.target, self.client)
         return wanted is not None and bool(similar_objects(self.client, wanted, stack))
-
-    def advice(self, safe: Target | str) -> str:
-        """Return the advice to use another target."""
-        if self.wait.is_gate:
-            return f"write {safe}"
-        return f"use the gate with {safe}"
-
-    def warning(self, rule: Rule, problem: str, remedy: str) -> Finding:
-        """Return a warning about the client."""
-        return Finding(Level.WARNING, rule, self.client, problem, remedy)
 
 
 def unlimited_waits(workload: Workload, stack: Stack) -> Iterator[RequiredTarget]:

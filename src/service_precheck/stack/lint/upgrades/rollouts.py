@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from service_precheck.kubernetes.kinds import split_kind
-from service_precheck.stack.lint.findings import Finding, Rule
+from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.lint.replicas import is_autoscaled
 from service_precheck.stack.model.names.targets import named_by
 from service_precheck.stack.model.objects.cloudnative_pg import GROUP, PostgresCluster
@@ -16,12 +16,13 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import servers, services_of
 from service_precheck.stack.shell.waits import Resource, Wait
 
-from .quorums import is_quorum, majority, quorum_warning
+from .quorums import is_quorum, majority, wait_for_members
 from .requirements import RequiredTarget
+from .unsafe import UnsafeWait
 
 
-def check_rollout(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
-    """Yield a warning if a target needs all pods of a workload, although fewer can serve."""
+def check_rollout(required: RequiredTarget, stack: Stack) -> Iterator[UnsafeWait]:
+    """Yield the wait if its target needs all pods of a workload, although fewer can serve."""
     if not _needs_every_pod(required):
         return
     server = required.server(stack)
@@ -40,13 +41,13 @@ def check_rollout(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
 
     if is_quorum(server, stack):
         safe += f"#min={majority(server.replicas)}"
-        yield quorum_warning(required, server.name, server.replicas, safe)
+        yield wait_for_members(required, server.name, server.replicas, safe)
         return
-    yield _rollout_warning(required, str(server), safe)
+    yield _wait_for_pods(required, str(server), safe)
 
 
-def check_replicas(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
-    """Yield a warning if a target needs all instances of a Cluster of CloudNativePG."""
+def check_replicas(required: RequiredTarget, stack: Stack) -> Iterator[UnsafeWait]:
+    """Yield the wait if its target needs all instances of a Cluster of CloudNativePG."""
     spec = required.spec
     if spec is None or spec.exists or spec.conditions or spec.paths:
         return
@@ -60,16 +61,18 @@ def check_replicas(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
             safe = f"postgresql://{database.name}-rw"
             if namespace != required.client.namespace:
                 safe += f".{namespace}.svc"
-            problem = (
-                f"it waits for all instances of {database}, so it cannot start while a replica "
-                "is lost, for example during a node drain"
+            yield UnsafeWait(
+                required,
+                Rule.ROLLOUT,
+                awaited=f"all instances of {database}",
+                risk="so it cannot start while a replica is lost, for example during a node drain",
+                condition="if the primary is enough",
+                safe=safe,
             )
-            remedy = f"if the primary is enough, {required.advice(safe)}"
-            yield required.warning(Rule.ROLLOUT, problem, remedy)
 
 
-def _check_outside_files(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
-    """Yield a warning for a Deployment of another release. A StatefulSet may have only one pod."""
+def _check_outside_files(required: RequiredTarget, stack: Stack) -> Iterator[UnsafeWait]:
+    """Yield the wait for a Deployment of another release. A StatefulSet may have only one pod."""
     spec = required.spec
     if spec is None or not spec.name or required.seems_misspelt(stack):
         return
@@ -77,13 +80,18 @@ def _check_outside_files(required: RequiredTarget, stack: Stack) -> Iterator[Fin
     if kind and kind.singular == "deployment":
         # The name of its Service is unknown.
         safe = f"{required.target.address()}#jsonpath=.status.readyReplicas:>0"
-        yield _rollout_warning(required, f"deployment/{spec.name}", safe)
+        yield _wait_for_pods(required, f"deployment/{spec.name}", safe)
 
 
-def _rollout_warning(required: RequiredTarget, server: str, safe: str) -> Finding:
-    problem = f"it waits for all pods of {server}, so it cannot start while their upgrade is stuck"
-    remedy = f"if one ready pod is enough, {required.advice(safe)}"
-    return required.warning(Rule.ROLLOUT, problem, remedy)
+def _wait_for_pods(required: RequiredTarget, server: str, safe: str) -> UnsafeWait:
+    return UnsafeWait(
+        required,
+        Rule.ROLLOUT,
+        awaited=f"all pods of {server}",
+        risk="so it cannot start while their upgrade is stuck",
+        condition="if one ready pod is enough",
+        safe=safe,
+    )
 
 
 def _needs_every_pod(required: RequiredTarget) -> bool:

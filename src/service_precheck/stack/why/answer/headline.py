@@ -2,6 +2,7 @@
 
 import re
 
+from service_precheck.core.text import listed
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.releases import Release
@@ -11,7 +12,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from .answer import Answer, Conclusion, Explanation
 from .cause_kinds import CauseKind
 from .steps import Diagnosis, Named, Step, is_job
-from .words import first_few, listed, pods_are_ready
+from .words import first_few, pods_are_ready
 
 # The sentence contains at most this many causes.
 MAX_CAUSES = 3

@@ -7,14 +7,14 @@ import json
 from collections import Counter
 from collections.abc import Iterable, Iterator
 
-from service_precheck.core.text import escaped
+from service_precheck.core.text import escaped, listed
 from service_precheck.stack.diagram import Arrow, Box, Diagram
 
 from .answer import Answer, Conclusion, Explanation
 from .headline import MAX_CAUSES, headline
 from .steps import Advice, Diagnosis, Named, Step, Subject
 from .table import table
-from .words import MAX_QUOTE_LENGTH, listed, pods_are_ready
+from .words import MAX_QUOTE_LENGTH, pods_are_ready
 
 VERSION = 1
 _MAX_LINE = 2000

@@ -1,7 +1,6 @@
 """Names, lists and durations in sentences."""
 
-from collections.abc import Iterable
-
+from service_precheck.core.text import listed
 from service_precheck.targets.options.kube import SELECTOR
 from service_precheck.targets.target import Target
 
@@ -27,14 +26,6 @@ def first_few(names: list[str]) -> str:
     if len(names) > MAX_NAMES:
         names = [*names[: MAX_NAMES - 1], f"{len(names) - MAX_NAMES + 1} more"]
     return listed(names)
-
-
-def listed(names: Iterable[object], word: str = "and") -> str:
-    """Return `a`, `a and b`, or `a, b and c`."""
-    texts = list(map(str, names))
-    if len(texts) < 2:
-        return "".join(texts)
-    return f"{', '.join(texts[:-1])} {word} {texts[-1]}"
 
 
 def pods_are_ready(count: int) -> str:

@@ -1,11 +1,11 @@
 """Explain why the network does not carry a connection."""
 
+from service_precheck.core.text import listed
 from service_precheck.stack.model.objects.networking import NetworkPolicy
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.route import Route
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis
-from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.reading.cluster import Cluster
 
 

@@ -2,11 +2,11 @@
 
 from dataclasses import replace
 
+from service_precheck.core.text import listed
 from service_precheck.stack.model.api.sources import SourceKind
 from service_precheck.stack.model.containers.discovered import is_inferred, password_variable
 from service_precheck.stack.model.containers.gates import GateCall, gate
 from service_precheck.stack.why.answer.steps import Diagnosis
-from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.pods import settings
 from service_precheck.targets.auto import LOGIN
 from service_precheck.targets.groups import leaves

@@ -2,12 +2,12 @@
 
 import re
 
-from service_precheck.core.text import duration
+from service_precheck.core.text import duration, listed
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.ports import probed_port
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Step
-from service_precheck.stack.why.answer.words import listed, times
+from service_precheck.stack.why.answer.words import times
 from service_precheck.stack.why.logs.quotes import errors_in, log_excerpt
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind, containers_of

@@ -3,12 +3,12 @@
 import re
 from collections.abc import Iterable, Iterator
 
+from service_precheck.core.text import listed
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import Source, SourceKind
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Advice, Edit
-from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 

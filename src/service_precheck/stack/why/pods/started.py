@@ -4,11 +4,11 @@ import re
 from collections.abc import Sequence
 
 from service_precheck.arguments import WAIT_FOR
-from service_precheck.core.text import duration
+from service_precheck.core.text import duration, listed
 from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, runs_once
-from service_precheck.stack.why.answer.words import first_few, listed
+from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.logs.quotes import log_excerpt
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind, main_containers
 from service_precheck.stack.why.reading.destinations import place_in

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 
-from service_precheck.core.text import counted
+from service_precheck.core.text import counted, listed
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 from service_precheck.stack.inputs.listings import ALL_NAMESPACES, Listing
@@ -22,7 +22,6 @@ from service_precheck.stack.model.objects.workload_kinds import (
     Lifetime,
     WorkloadKind,
 )
-from service_precheck.stack.why.answer.words import listed
 
 from .containers import LiveContainer
 from .replies import API_RESOURCES, API_VERSIONS, LATER, Replies, Request

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Mapping
 from itertools import chain
 
+from service_precheck.core.text import listed
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.graphs import components, with_edges
 from service_precheck.stack.model.objects.networking import Service
@@ -14,7 +15,7 @@ from service_precheck.stack.model.routing.selectors import selects
 from service_precheck.stack.model.start.orders import ARGO_HOOK, WAVE
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step, Subject
-from service_precheck.stack.why.answer.words import first_few, listed
+from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import has_started
 

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
+from service_precheck.core.text import listed
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.pods import Pod
@@ -17,7 +18,7 @@ from service_precheck.stack.model.routing.ports import (
 from service_precheck.stack.model.routing.selectors import pods_behind
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
-from service_precheck.stack.why.answer.words import first_few, listed
+from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import container_at

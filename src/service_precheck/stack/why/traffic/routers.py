@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
+from service_precheck.core.text import listed
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.objects.operators.secret_producers import Certificate
@@ -10,7 +11,6 @@ from service_precheck.stack.model.objects.routers import Forwarding, GatewayRout
 from service_precheck.stack.model.routing.faults import NoPort, NoService
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Named, Step, Subject
-from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
 

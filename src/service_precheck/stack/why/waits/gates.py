@@ -149,7 +149,7 @@ def ended(cluster: Cluster, container: LiveContainer) -> list[Step]:
     if any(step.kind is not CauseKind.STARTING for step in steps):
         return steps
     has_timed_out = container.exit_code not in (ExitStatus.FAILED, ExitStatus.RESTART)
-    advice = "to avoid this, remove the gate's timeout" if has_timed_out else ""
+    advice = "to avoid this, raise or remove the gate's timeout" if has_timed_out else ""
     return [started.back_off(without_values(blocking[0]), advice)]
 
 

@@ -4,6 +4,7 @@ import shlex
 from dataclasses import replace
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.text import listed
 from service_precheck.kubernetes.kinds import Kind, built_in, split_kind
 from service_precheck.protocols.kube.options import Criterion, Spec
 from service_precheck.stack.model.api.meta import Reference
@@ -15,7 +16,7 @@ from service_precheck.stack.model.objects.workload_kinds import workload_kind_na
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, is_job
-from service_precheck.stack.why.answer.words import described, listed
+from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.waiter import LiveWaiter
 from service_precheck.stack.why.pods.claims import unbound
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN

@@ -3,11 +3,11 @@
 import re
 from dataclasses import dataclass, replace
 
+from service_precheck.core.text import listed
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subject, editable
-from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.pods.missing import missing_in_message, reference_to
 from service_precheck.stack.why.producers.reports import quote_message
 from service_precheck.stack.why.reading.cluster import Cluster
