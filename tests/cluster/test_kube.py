@@ -357,6 +357,28 @@ def test_failed_job(account: Account) -> None:
         assert waits.wait(60).status == 0
 
 
+def test_the_role_of_a_wait_script(namespace: Namespace, tmp_path: Path) -> None:
+    """With `get` and `list`, but without `watch`, the gate opens, and reports no error.
+
+    The Job ends first, so it has to stay ready while the gate waits for the other target.
+    """
+    account = Account(namespace, tmp_path)
+    namespace.kubectl("create", "role", "script", "--verb=get,list", "--resource=jobs,configmaps")
+    subject = f"--serviceaccount={namespace.name}:{account.name}"
+    namespace.kubectl("create", "rolebinding", "script", "--role=script", subject)
+    with account.gate("kube://job/setup", "kube://configmap/settings") as gate:
+        until(lambda: gate.stderr.count("[missing-object]") == 2, lambda: gate.stderr)
+        namespace.apply(job("setup", "true"))
+        gate.wait_output("ready: kube://job/setup")
+        lists = account.requests()["list", "jobs", 200]
+        until(lambda: account.requests()["list", "jobs", 200] > lists, "another list")
+        assert gate.running()
+        namespace.apply(new("ConfigMap", "settings"))
+        assert gate.wait(60).status == 0
+    assert "forbidden" not in gate.stderr
+    assert account.requests()["watch", "jobs", 403] == 1
+
+
 def test_absent(account: Account) -> None:
     """With `#absent`, a gate opens only after the object is gone, not while it is being deleted."""
     namespace = account.namespace
@@ -542,8 +564,7 @@ def test_printed_permissions_suffice_and_are_needed(namespace: Namespace, tmp_pa
 
     Every rule is necessary.
 
-    The roles for one account do not change the permissions of another account. If the account may
-    list objects but not watch them, the gate reports the missing permission.
+    The roles for one account do not change the permissions of another account.
     """
     account, other = Account(namespace, tmp_path), Account(namespace, tmp_path, "other")
     targets = (
@@ -586,10 +607,6 @@ def test_printed_permissions_suffice_and_are_needed(namespace: Namespace, tmp_pa
                 needed |= lost
             apply([role])
         assert needed == set(targets)
-        role = next(role for role in roles if role["metadata"].get("namespace") == namespace.name)
-        apply([role | {"rules": [rule | {"verbs": ["list"]} for rule in role["rules"]]}])
-        with account.gate("kube://job/migrate") as gate:
-            gate.wait_output('cannot watch resource "jobs"')
     finally:
         for resource in (*objects, *others):
             name = resource["metadata"].get("namespace")

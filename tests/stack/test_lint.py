@@ -1036,7 +1036,8 @@ def allowing(group: str, **more: object) -> Json:
     [
         ("mouse.x.io/m", {}, ["role"]),
         ("mouse.x.io/m", allowing("y.io"), ["role"]),
-        ("mouse.x.io/m", allowing("x.io", verbs=["get"]), ["role"]),
+        ("mouse.x.io/m", allowing("x.io", verbs=["get", "watch"]), ["role"]),
+        ("mouse.x.io/m", allowing("x.io", verbs=["get", "list"]), []),
         ("mouse.x.io/m", allowing("x.io", resourceNames=["n"]), ["role"]),
         ("mouse.x.io/m", allowing("x.io", resourceNames=["m"]), []),
         ("mouse.v1beta1.x.io/m", allowing("x.io"), []),

@@ -19,7 +19,8 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.target import Target
 
 _ANY = "*"
-# A namespace, an API group, a resource, an object's name and a verb. Each may be _ANY.
+# The permission to list: a namespace, an API group, a resource and a name. Each may be _ANY.
+# The gate also works without the permission to watch.
 _Permission = tuple[str, ...]
 
 
@@ -41,7 +42,7 @@ def check_rights(
     what = needed.resource
     if not what:
         what = f"this kind of the API group {needed.group}"
-    problem = f"it waits for {target}, but no role lets it list and watch {what}"
+    problem = f"it waits for {target}, but no role lets it list {what}"
     remedy = f"add the manifests that this command prints: {rbac_command(workload, target, stack)}"
     yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
 
@@ -61,12 +62,9 @@ def _needed_rule(target: Target, namespace: str) -> rights.WatchRule | None:
 
 def _is_granted(needed: rights.WatchRule, workload: Workload, stack: Stack) -> bool:
     granted = _permissions(stack).get((workload.namespace, workload.account), set())
-    for verb in rights.VERBS:
-        exact = (needed.namespace, needed.group, needed.resource, needed.name, verb)
-        spellings = [(field, _ANY) for field in exact]
-        if granted.isdisjoint(product(*spellings)):
-            return False
-    return True
+    exact = (needed.namespace, needed.group, needed.resource, needed.name)
+    spellings = [(field, _ANY) for field in exact]
+    return not granted.isdisjoint(product(*spellings))
 
 
 @once_per_stack
@@ -85,14 +83,15 @@ def _granted_by(binding: RoleBinding, stack: Stack) -> Iterator[_Permission]:
     role = _role_of(binding, stack)
     if not isinstance(role, AccessRole) or role.is_aggregated:
         # Rules that are not in the manifests may grant everything.
-        yield namespace, _ANY, _ANY, _ANY, _ANY
+        yield namespace, _ANY, _ANY, _ANY
         return
     for rule in role.rules:
+        if {"list", _ANY}.isdisjoint(rule.verbs):
+            continue
         # For a custom kind, any resource of its API group is enough.
         resources = {"", *rule.resources}
         names = set(rule.resource_names) or {_ANY}
-        verbs = {*rights.VERBS, _ANY}.intersection(rule.verbs)
-        yield from product([namespace], set(rule.api_groups), resources, names, verbs)
+        yield from product([namespace], set(rule.api_groups), resources, names)
 
 
 def _role_of(binding: RoleBinding, stack: Stack) -> Object | None:
