@@ -37,8 +37,7 @@ GATE_OPTIONS = (
     Option(
         "timeout",
         DURATION,
-        "give up after this long, also on the servers that auto finds (default: wait forever, as "
-        "recommended in pods)",
+        "give up after this long, also on the servers that auto finds (default: wait forever)",
     ),
     Option(
         "interval",

@@ -481,11 +481,14 @@ def test_the_message_of_the_gate(words: tuple[str, ...]) -> None:
         (("--timeout=5s", "b:80"), True),
         (("b:80#timeout=5s",), True),
         (("any(b:80, b)#timeout=5s",), True),
+        (("--timeout=5m", "b:80#timeout=5s"), True),
         (("b:80#timeout=5s#optional",), False),
+        (("--timeout=5m", "b:80"), False),
+        (("b:80#timeout=2m",), False),
     ],
 )
 def test_timeouts(words: tuple[str, ...], *, warns: bool) -> None:
-    """Each timeout that can end the gate in an init container gets a warning."""
+    """Each timeout that can end an init container within two minutes gets a warning."""
     found = findings(graph_of(workload("a", *words), workload("b"), B))
     assert [finding.rule for finding in found] == ["timeout"] * warns
 

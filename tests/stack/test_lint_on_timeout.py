@@ -25,7 +25,7 @@ def found_with(a: Json, *others: Json) -> list[str]:
         (f"any(b:80{START}, http://b{START})", []),
         (f"any(b:80{START}, http://b)", ["error cycle"]),
         (f"all(c:80{START}, b:80)", ["error cycle"]),
-        ("c:80#timeout=2m#on-timeout=fail", ["warning timeout"]),
+        ("c:80#timeout=1m#on-timeout=fail", ["warning timeout"]),
         (f"c:81{START}", ["warning port"]),
         (f"exec:///bin/check{START}", []),
         (f"env(URL){START}", ["warning target"]),

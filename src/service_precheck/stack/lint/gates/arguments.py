@@ -12,8 +12,11 @@ from service_precheck.stack.model.containers.gates import GateCall, gate, has_ga
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.names.spelling import lookalikes
 from service_precheck.stack.model.objects.workloads import Where, Workload
-from service_precheck.targets.groups import Node, may_start_without
+from service_precheck.targets.groups import may_start_without
 from service_precheck.targets.target import OPTIONAL, TIMEOUT
+
+# A timeout of some minutes is useful, because the restarted gate reads a corrected Secret.
+_MIN_TIMEOUT_SECONDS = 120.0
 
 
 def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
@@ -28,7 +31,7 @@ def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
         yield from _missing_links(found, container)
     yield from _native_ports(found, container.workload)
     if container.where is Where.INIT:
-        yield from _timeout(found, container.workload)
+        yield from _short_timeouts(found, container.workload)
 
 
 def _rejections(found: GateCall, workload: Workload) -> Iterator[Finding]:
@@ -76,23 +79,22 @@ def _native_ports(found: GateCall, workload: Workload) -> Iterator[Finding]:
             yield Finding(Level.WARNING, Rule.PORT, workload, problem, remedy)
 
 
-def _gives_up(node: Node) -> bool:
-    """Return True if the timeout of a target or a group makes the gate fail."""
-    if node[OPTIONAL] or may_start_without(node):
-        return False
-    return node[TIMEOUT] is not None
+def _failing_timeouts(found: GateCall) -> Iterator[tuple[str, float]]:
+    """Yield the option and the seconds of each timeout that makes the gate fail."""
+    if found.timeout:
+        yield "--timeout", found.timeout
+    for node in found.targets:
+        seconds = node[TIMEOUT]
+        if seconds is not None and not node[OPTIONAL] and not may_start_without(node):
+            yield "#timeout=", seconds
 
 
-def _timeout(found: GateCall, workload: Workload) -> Iterator[Finding]:
-    if found.has_timeout:
-        option = "--timeout"
-    elif any(map(_gives_up, found.targets)):
-        option = "#timeout="
-    else:
-        return
-    problem = (
-        f"the gate in an init container has {option}. After repeated timeouts, the pod goes "
-        "into Init:CrashLoopBackOff, which delays its start"
-    )
-    remedy = f"remove {option}, and limit the rollout with progressDeadlineSeconds"
-    yield Finding(Level.WARNING, Rule.TIMEOUT, workload, problem, remedy)
+def _short_timeouts(found: GateCall, workload: Workload) -> Iterator[Finding]:
+    for option, seconds in _failing_timeouts(found):
+        if seconds < _MIN_TIMEOUT_SECONDS:
+            problem = (
+                f"the gate in an init container has a short {option}. After repeated timeouts, "
+                "the pod goes into Init:CrashLoopBackOff, which delays its start"
+            )
+            remedy = f"raise {option} to 5m, or remove it"
+            yield Finding(Level.WARNING, Rule.TIMEOUT, workload, problem, remedy)

@@ -99,9 +99,15 @@ class GateCall:
         return [leaf for node in self.targets for leaf in leaves(node)]
 
     @property
+    def timeout(self) -> float | None:
+        """The seconds after `--timeout`."""
+        seconds = self.options.get("timeout")
+        return seconds if isinstance(seconds, float) else None
+
+    @property
     def has_timeout(self) -> bool:
         """True with `--timeout`, which replaces the default timeouts of `auto`."""
-        return bool(self.options.get("timeout"))
+        return bool(self.timeout)
 
     @property
     def paths(self) -> tuple[str, ...]:
