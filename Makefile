@@ -51,7 +51,7 @@ format: .venv/dev.stamp ## format the code, and apply the linter's automatic fix
 check: .venv/dev.stamp ## check the format, the linter's rules, types, imports and workflows
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
-	$(BIN)/mypy $(wildcard src tests harness tools image bench)
+	$(BIN)/mypy $(wildcard src tests harness tools image bench docgen)
 	$(BIN)/mypy --platform darwin --no-warn-unreachable --cache-dir .mypy_cache/macos src
 	$(BIN)/lint-imports
 	$(BIN)/zizmor --offline --quiet --strict-collection .github/workflows action.yml
@@ -60,7 +60,7 @@ check: .venv/dev.stamp ## check the format, the linter's rules, types, imports a
 docs: .venv/dev.stamp ## update the generated parts of the documentation and of deploy/
 	$(BIN)/python -m tools.deploy
 	$(BIN)/python -m bench.docs_tables $(ARGS)
-	$(BIN)/python -m tools.page_picture
+	$(BIN)/python -m docgen.page_picture
 
 .PHONY: test-all
 # The fast tests come first, while .venv still has only the group `test`.
@@ -74,7 +74,7 @@ demo: .venv/package.stamp ## watch a gate wait for a database that is being set 
 
 .PHONY: site
 site: .venv/docs.stamp ## build the site in build/site, and check its links
-	$(BIN)/python -m tools.site
+	$(BIN)/python -m docgen.site
 
 .PHONY: serve
 serve: .venv/docs.stamp ## serve the site while you edit it (ARGS="-a HOST:PORT")
@@ -127,7 +127,7 @@ names: .venv/dev.stamp ## set REPOSITORY, IMAGE and the image's tag everywhere (
 
 .PHONY: release-dry-run
 release-dry-run: dist/image.stamp dist/package.stamp ## build all files in dist, and test the release without publishing
-	@$(BIN)/python -m tools.servers image
+	@$(BIN)/python -m tools.install image
 	$(BIN)/python -m image.release dry-run
 
 .PHONY: clean
@@ -139,7 +139,7 @@ clean: ## remove all files that the other targets created here
 # The suites. contributing/tests.md describes them.
 
 PYTEST = $(BIN)/python -m pytest
-SERVERS = @$(BIN)/python -m tools.servers
+SERVERS = @$(BIN)/python -m tools.install
 # These options leave out the suites that have folders of their own.
 LOCAL_TESTS = -n $(WORKERS) --dist worksteal \
 	--ignore=tests/image --ignore=tests/docker --ignore=tests/cluster --ignore=tests/operator \

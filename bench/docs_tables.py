@@ -1,7 +1,7 @@
 """`python -m bench.docs_tables [--check]`, which `make docs` runs: fill all tables of the
 documentation.
 
-`tools.docs_tables` describes how this works, and fills most of the tables. This module adds a mark
+`docgen.docs_tables` describes how this works, and fills most of the tables. This module adds a mark
 `bench:NAME` for each entry of `TABLES`. Its figures come from `bench/results`. A row appears once
 its samples are stored there.
 """
@@ -14,8 +14,8 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from pathlib import Path
 
-from tools import docs_tables
-from tools.docs_tables import table
+from docgen import docs_tables
+from docgen.docs_tables import table
 
 from . import store
 from .competitors import (

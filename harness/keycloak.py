@@ -47,7 +47,7 @@ class Keycloak:
 
     def __enter__(self) -> Self:
         if not keycloak.database().exists():
-            pytest.skip("needs Keycloak (python -m tools.servers services)")
+            pytest.skip("needs Keycloak (python -m tools.install services)")
         need("java", "default-jre-headless")
         with ExitStack() as stack:
             folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="test-keycloak-"))

@@ -150,7 +150,7 @@ def need_cached(program: str) -> str:
     suites.require_system(program)
     path = cache() / "bin" / program
     if not path.exists():
-        pytest.skip(f"needs {program} (python -m tools.servers base services)")
+        pytest.skip(f"needs {program} (python -m tools.install base services)")
     return str(path)
 
 

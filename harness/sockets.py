@@ -44,9 +44,14 @@ from typing import TYPE_CHECKING, Protocol, Self
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from harness.tls import TLS
-
 Behaviour = Callable[["Connection"], None]
+
+
+class Handshake(Protocol):
+    """The server's side of a handshake, such as `harness.tls.TLS`."""
+
+    def accept(self, connection: Connection) -> bool:
+        """Complete the handshake on a new connection. Return False if it fails."""
 
 
 class Place(Protocol):
@@ -201,7 +206,7 @@ class Server:
         port: int = 0,
         path: Path | str | None = None,
         place: Place | None = None,
-        tls: TLS | None = None,
+        tls: Handshake | None = None,
         opened: bool = True,
         backlog: int = 1024,
     ) -> None:

@@ -33,7 +33,7 @@ def main() -> int:
     """Run the stories three times, or once with `--quick`."""
     options = parser("bench.cluster.operator", __doc__, ["operator"]).parse_args()
     if not cloudnative_pg.is_installed():
-        sys.exit("CloudNativePG is missing; run `python -m tools.servers operator`")
+        sys.exit("CloudNativePG is missing; run `python -m tools.install operator`")
     session = Session("operator", options)
     rounds = 1 if options.quick else 3
     for name in session.chosen(["operator"]):

@@ -148,7 +148,7 @@ def load_images(cluster: Cluster, story: Story, installed: InstalledPrograms) ->
     for archive in (*story.images, images.loop(), images.wait4x(installed)):
         if not archive.exists():
             raise Failed(
-                f"{archive.name} is missing; build it with `python -m tools.servers cluster`"
+                f"{archive.name} is missing; build it with `python -m tools.install cluster`"
             )
         cluster.load(archive)
 

@@ -17,8 +17,8 @@ from bench.launch import Failed
 from bench.results import Row
 from bench.session import Session, parser
 from bench.size import image_bytes
+from docgen.docs_tables import DOCS
 from image.layout import File, Layout
-from tools.docs_tables import DOCS
 
 MEASURES = "first", "second"
 

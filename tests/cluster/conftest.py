@@ -64,7 +64,7 @@ def services(cluster: Cluster) -> None:
     """Import the image that contains the databases, ZooKeeper and etcd into all nodes."""
     archive = tools.cluster.services.archive()
     if not archive.exists():
-        pytest.skip("needs the image of services (`python -m tools.servers cluster`)")
+        pytest.skip("needs the image of services (`python -m tools.install cluster`)")
     cluster.load(archive)
 
 

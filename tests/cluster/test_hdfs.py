@@ -28,7 +28,7 @@ def story(module_namespace: Namespace, services: None) -> Namespace:
     """Apply the HDFS example, and wait until all its pods are ready."""
     archive = tools.cluster.hadoop.archive()
     if not archive.exists():
-        pytest.skip("needs the image of Hadoop (`python -m tools.servers cluster`)")
+        pytest.skip("needs the image of Hadoop (`python -m tools.install cluster`)")
     module_namespace.cluster.load(archive)
     module_namespace.apply(STORY)
     module_namespace.wait_ready(TIMEOUT_SECONDS)

@@ -18,7 +18,7 @@ KUBECTL = BIN / "kubectl"
 CYCLE = ROOT / "tests/stack/stacks/two-wait-for-each-other"
 
 
-@pytest.mark.skipif(not KUBECTL.exists(), reason="needs `python -m tools.servers cluster`")
+@pytest.mark.skipif(not KUBECTL.exists(), reason="needs `python -m tools.install cluster`")
 def test_kubectl_runs_the_plugin(tmp_path: Path) -> None:
     """kubectl passes the arguments to the plugin, and returns its exit status."""
     installed = Path(sys.executable).with_name("kubectl-precheck")

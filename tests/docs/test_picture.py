@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 import xml.etree.ElementTree as ET
 
+from docgen import page_picture
+from docgen.picture import PICTURE, SVG, draw, frames
 from service_precheck.core.causes import Cause
 from service_precheck.report.table import MARKS
-from tools import page_picture
-from tools.picture import PICTURE, SVG, draw, frames
 
 WAITING = (
     "\x1b[?25l\r\x1b[?7l\x1b[2K0 of 1\r\n"

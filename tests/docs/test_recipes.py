@@ -21,7 +21,7 @@ from service_precheck import check
 
 pytestmark = pytest.mark.system
 
-CODE = ("bench", "harness", "image", "src", "tests", "tools")
+CODE = ("bench", "docgen", "harness", "image", "src", "tests", "tools")
 STEP = re.compile(
     r"^ *<!-- (file|add to): (\S+)(?: before: (.+?))? -->\n *(`{3,})\w+\n(.*?)\n *\4$",
     re.MULTILINE | re.DOTALL,

@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 import yaml
 
+from docgen import scheme_tables
 from harness.guides import DOCS
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError, suggestion
 from service_precheck.targets import grammar, schemes
 from service_precheck.targets.target import COMMON
-from tools import scheme_tables
 
 TARGETS = DOCS / "reference/targets.md"
 AWS = DOCS / "guides/aws.md"

@@ -15,12 +15,12 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.support.expected_conditions import element_to_be_clickable
 from selenium.webdriver.support.wait import WebDriverWait
 
+from docgen import site
 from harness.browser import chromium, console
 from harness.daemon import Daemon
 from harness.guides import DOCS, ROOT
 from harness.ports import free_port
 from service_precheck import check
-from tools import site
 
 pytestmark = [
     pytest.mark.system,

@@ -10,13 +10,13 @@ import pytest
 
 import service_precheck
 from bench import docs_tables as all_tables
+from docgen import docs_tables, scheme_tables
 from harness.process import CLI, GATE, run
 from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, variable
 from service_precheck.cli import gate as cli
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
-from tools import docs_tables, scheme_tables
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"

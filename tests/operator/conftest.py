@@ -21,7 +21,7 @@ __all__ = ["cluster", "pytest_runtest_makereport", "pytest_sessionfinish"]
 def operator(cluster: Cluster) -> None:
     """Install the operator."""
     if not cloudnative_pg.is_installed():
-        pytest.skip("needs CloudNativePG (`python -m tools.servers operator`)")
+        pytest.skip("needs CloudNativePG (`python -m tools.install operator`)")
     install_operator(cluster)
 
 

@@ -30,7 +30,7 @@ def java(urls: list[str]) -> dict[str, bool]:
     """Return for each URL whether its driver in Java can run a query."""
     jars = maven.folder("jdbc") / "libs"
     if not jars.exists():
-        pytest.skip("needs the drivers for Java (python -m tools.servers services)")
+        pytest.skip("needs the drivers for Java (python -m tools.install services)")
     source = Path(__file__).with_name("Jdbc.java")
     done = subprocess.run(
         [need("java", "default-jdk-headless"), "-cp", f"{jars}/*", str(source)],

@@ -13,5 +13,5 @@ this and removes the control groups.
 Each checkout of the project has its own cluster, and several can run at the same time. A cluster
 changes no file and no kernel setting of the machine, except as `tools.cgroups.prepare` describes.
 
-The cluster needs root, and the programs that `python -m tools.servers cluster` installs.
+The cluster needs root, and the programs that `python -m tools.install cluster` installs.
 """

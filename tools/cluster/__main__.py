@@ -50,7 +50,7 @@ def missing() -> str:
     names += [name for name in TOOLS if shutil.which(name) is None]
     if not names:
         return ""
-    return f"it needs {' '.join(names)}; run `python -m tools.servers cluster` to install them"
+    return f"it needs {' '.join(names)}; run `python -m tools.install cluster` to install them"
 
 
 def pid() -> int:

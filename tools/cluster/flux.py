@@ -36,7 +36,7 @@ def missing() -> str:
     names = [path.name for path in (*CONTROLLERS, *FLUX_KINDS) if not path.exists()]
     if not names:
         return ""
-    return f"Flux needs {' '.join(names)}; run `python -m tools.servers cluster` to install them"
+    return f"Flux needs {' '.join(names)}; run `python -m tools.install cluster` to install them"
 
 
 def tar_gz(files: Mapping[str, str]) -> bytes:

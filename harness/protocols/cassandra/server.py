@@ -123,7 +123,7 @@ class Cassandra(Daemon):
         self.secure_port = self._settings.get("native_transport_port_ssl")
         libs = maven.folder("cassandra") / "libs"
         if not libs.exists():
-            pytest.skip("needs Cassandra (python -m tools.servers services)")
+            pytest.skip("needs Cassandra (python -m tools.install services)")
         system = SYSTEM | {
             "cassandra.storagedir": self.folder,
             "cassandra.config": f"file://{self.folder}/cassandra.yaml",

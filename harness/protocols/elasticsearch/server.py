@@ -270,7 +270,7 @@ def installed(server: str) -> Path:
     """Return the folder in which a server is installed. Skip the test if there is none."""
     folder = maven.folder(server)
     if not folder.exists():
-        pytest.skip(f"needs {server} (python -m tools.servers services)")
+        pytest.skip(f"needs {server} (python -m tools.install services)")
     return folder
 
 

@@ -83,7 +83,7 @@ class Kafka:
     def __enter__(self) -> Self:
         jars = maven.folder("kafka") / "libs"
         if not jars.exists():
-            pytest.skip("needs Kafka (python -m tools.servers services)")
+            pytest.skip("needs Kafka (python -m tools.install services)")
         java = need("java", "default-jre-headless")
         self.folder = Path(tempfile.mkdtemp(prefix="test-kafka-"))
         # Kafka loads the keys of an identity provider only from URLs on this list.

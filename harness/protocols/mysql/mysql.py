@@ -92,7 +92,7 @@ class MySQL(MariaDB):
     def _make_folder(self) -> Path:
         need_root("changing the root")
         if not chroot.SID.folder.exists():
-            pytest.skip("needs MySQL (python -m tools.servers services)")
+            pytest.skip("needs MySQL (python -m tools.install services)")
         return _new_folder()
 
     def _install(self) -> None:
@@ -134,7 +134,7 @@ class MySQL8(MariaDB):
 
     def _make_folder(self) -> Path:
         if not conda.MYSQL_8.exists():
-            pytest.skip("needs MySQL 8.0 (python -m tools.servers services)")
+            pytest.skip("needs MySQL 8.0 (python -m tools.install services)")
         return super()._make_folder()
 
     def _install(self) -> None:

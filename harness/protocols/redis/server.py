@@ -134,7 +134,7 @@ class Valkey(Redis):
     def _root(self) -> Path:
         need_root("chroot")
         if not (chroot.SID.folder / "usr/bin/valkey-server").exists():
-            pytest.skip("needs valkey-server (python -m tools.servers services)")
+            pytest.skip("needs valkey-server (python -m tools.install services)")
         return chroot.SID.folder
 
     def _argv(self) -> list[str]:

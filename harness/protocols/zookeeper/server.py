@@ -54,7 +54,7 @@ def later_release() -> Path:
     """Return the folder with the jars of a later release. Skip the test if it does not exist."""
     libs = maven.folder("zookeeper") / "libs"
     if not libs.exists():
-        pytest.skip("needs ZooKeeper from Maven's repository (python -m tools.servers services)")
+        pytest.skip("needs ZooKeeper from Maven's repository (python -m tools.install services)")
     return libs
 
 

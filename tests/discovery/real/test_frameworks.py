@@ -53,7 +53,7 @@ def test_spring_boot() -> None:
     """The gate combines a JDBC URL with the credentials in Spring Boot's two other variables."""
     jars = maven.folder("spring-boot") / "libs"
     if not jars.exists():
-        pytest.skip("needs Spring Boot (python -m tools.servers services)")
+        pytest.skip("needs Spring Boot (python -m tools.install services)")
     java = need("java", "default-jdk-headless")
     application = [java, "-cp", f"{jars}/*", str(APPLICATIONS / "Shop.java")]
     with PostgreSQL() as server:

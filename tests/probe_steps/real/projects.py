@@ -46,7 +46,7 @@ def script(statement: str) -> str:
 def installed(folder: Path) -> Path:
     """Return a folder that `tools.servers` creates, or skip the test."""
     if not folder.exists():
-        pytest.skip(f"needs {folder.name} (python -m tools.servers services)")
+        pytest.skip(f"needs {folder.name} (python -m tools.install services)")
     return folder
 
 

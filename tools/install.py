@@ -1,4 +1,18 @@
-"""`python -m tools.servers SET...`: install the programs in each set that are missing."""
+"""Install the servers and other programs that the tests need. The make targets do this for you.
+
+`python -m tools.install base services` installs everything that is missing from these two sets. It
+is quick if nothing is missing.
+
+| set        | contains                                                                     |
+|------------|------------------------------------------------------------------------------|
+| `base`     | for the suite `system`: web and DNS servers, Helm, Chromium and more         |
+| `python`   | for the suite `newest`: the newest Python                                    |
+| `services` | databases, caches, message queues and migration tools                        |
+| `cluster`  | Kubernetes, containerd, Helm, kustomize and images                           |
+| `go`       | the parts of these sets that take the longest to build                       |
+| `image`    | registries and container tools, also for `make release-dry-run`              |
+| `docker`   | Docker, Compose, and the files of base images                                |
+"""
 
 from __future__ import annotations
 
@@ -8,8 +22,7 @@ import sys
 
 from tools.cluster import cloudnative_pg, hadoop
 from tools.cluster import services as cluster_services
-
-from . import chroot, conda, debian, django_projects, golang, keycloak, maven, npm, wine
+from tools.servers import chroot, conda, debian, django_projects, golang, keycloak, maven, npm, wine
 
 
 def base() -> None:

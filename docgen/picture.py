@@ -4,8 +4,8 @@ The picture replays a real run. The gate waits for real servers that start one a
 record what it writes to a terminal. The servers run in a network namespace, where they have the
 names and ports of a real stack. This needs root, PostgreSQL and Redis:
 
-    .venv/bin/python -m tools.servers base services
-    .venv/bin/python -m tools.picture
+    .venv/bin/python -m tools.install base services
+    .venv/bin/python -m docgen.picture
 
 Two runs never take exactly the same time. The file stays as it is if only measured numbers changed.
 """

@@ -1,4 +1,4 @@
-"""The generated parts of the pages about schemes and causes. `tools.docs_tables` inserts them.
+"""The generated parts of the pages about schemes and causes. `docgen.docs_tables` inserts them.
 
 | mark           | content                                                            |
 |----------------|--------------------------------------------------------------------|

@@ -18,8 +18,8 @@ replaces everything between them:
 | `api:NAME`        | the signature and the docstring of a public name of the library      |
 | `file:PATH`       | a file as a fenced block; PATH starts at the root of the repository  |
 
-`tools.scheme_tables` has the marks for schemes and causes. `bench.docs_tables` adds the tables with
-results of the benchmark.
+`docgen.scheme_tables` has the marks for schemes and causes. `bench.docs_tables` adds the tables
+with results of the benchmark.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ from typing import TYPE_CHECKING
 
 import yaml
 
+from docgen import docs_api, scheme_tables
 from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, spellings, variable
 from service_precheck.cli import (
     check,
@@ -45,7 +46,6 @@ from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
 from service_precheck.targets import auto
 from service_precheck.targets.target import AnyOption
 from service_precheck.targets.values import FLAG
-from tools import docs_api, scheme_tables
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence

@@ -1,0 +1,1 @@
+"""Generate the tables and pictures of the documentation, and build its site."""
