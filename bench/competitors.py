@@ -30,7 +30,7 @@ GATE = "service-precheck"
 # Debian's build of wait4x lacks some checkers, so it starts faster than the full build, which most
 # people use.
 WAIT4X, DEBIAN = "wait4x", "wait4x (Debian)"
-# The three steps in the README.
+# The gate without passwords, and the two steps in the README.
 AUTO, AUTO_LOGIN, STRICT_GATE = "auto", "auto#login", "strict"
 STRICT_WAIT4X, USUAL = f"{WAIT4X}, strict", "usual command"
 NSLOOKUP, GETADDRINFO, WAIT_FOR_IT = "nslookup loop", "getaddrinfo loop", "wait-for-it"

@@ -27,10 +27,9 @@ from .competitors import (
     NSLOOKUP,
     STRICT_GATE,
     STRICT_WAIT4X,
-    USUAL,
     WAIT4X,
 )
-from .results import Row, number
+from .results import MILLI, Row, number
 
 # Each table maps the keys of its rows to their labels.
 STACKS = {
@@ -162,23 +161,23 @@ def compared(labels: dict[str, str], competitors: Sequence[str], samples: Sample
 
 def summary(samples: Samples) -> str:
     """Return the wrong verdicts for the front page, and a sentence about the costs."""
-    programs = AUTO, AUTO_LOGIN, STRICT_GATE, WAIT4X, STRICT_WAIT4X, USUAL
+    programs = AUTO_LOGIN, STRICT_GATE, WAIT4X, STRICT_WAIT4X
     lines = []
     for state, error in (("unusable", "accepted"), ("usable", "refused")):
         rows = samples.below(f"verdicts/{state}/")
         totals = (number(sum(row.figure(name) for row in rows)) for name in programs)
         lines.append((f"{state} servers {error}, of {len(rows)}", *best_in_bold(totals)))
-    heads = AUTO, AUTO_LOGIN, "strict target", WAIT4X, STRICT_WAIT4X, "pg_isready etc."
+    heads = AUTO_LOGIN, "strict target", WAIT4X, STRICT_WAIT4X
 
-    def both(key: str, ours: str) -> str:
+    def extra_seconds(key: str, ours: str) -> str:
         row = samples.row(key)
-        return f"{row.figure(ours):.0f} {row.unit} against {row.figure(WAIT4X):.0f} {row.unit}"
+        return f"{round((row.figure(ours) - row.figure(WAIT4X)) / MILLI, 1):g} s"
 
     return (
         f"{table(('wrong verdicts', *heads), lines)}\n"
-        "The gate is written in Python, so it needs more CPU time than wait4x "
-        f"({both('steps-cpu/postgresql', AUTO_LOGIN)} for `auto#login` at PostgreSQL), "
-        f"and its image is larger than wait4x's program ({both('size/default', GATE)}).\n"
+        "The gate is written in Python. Each start takes about "
+        f"{extra_seconds('steps-cpu/postgresql', AUTO_LOGIN)} longer than with wait4x, or "
+        f"{extra_seconds('limit/10', GATE)} under a CPU limit of `100m`.\n"
     )
 
 

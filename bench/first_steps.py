@@ -1,4 +1,4 @@
-"""The README's first two steps at PostgreSQL and Redis: their CPU time, and their delay."""
+"""`auto` and `auto#login` at PostgreSQL and Redis: their CPU time, and their delay."""
 
 from __future__ import annotations
 

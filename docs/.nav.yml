@@ -5,6 +5,7 @@ nav:
   - Tutorial: tutorial.md
   - Platforms:
       - Kubernetes: guides/kubernetes.md
+      - Your Helm chart: guides/charts.md
       - kustomize: guides/kustomize.md
       - Flux: guides/flux.md
       - Argo CD: guides/argo-cd.md
@@ -14,7 +15,7 @@ nav:
       - pytest: guides/pytest.md
   - How-to guides:
       - Find dependencies automatically: guides/auto.md
-      - Replace a wait script: guides/wait-scripts.md
+      - Translate a wait script: guides/wait-scripts.md
       - Wait for migrations: guides/migrations.md
       - Configure the init container: guides/pods.md
       - Authenticate with AWS IAM: guides/aws.md

@@ -11,7 +11,13 @@ services:
     command:
       - --ready-file=/dev/shm/ready
       - --timeout=2m
-      - "postgres://app@db/shop#password-file=/run/secrets/db"
+      - "auto#login#required"
+    environment: &settings
+      DB_HOST: db
+      DB_PORT: 5432
+      DB_NAME: shop
+      DB_USER: app
+      DB_PASSWORD_FILE: /run/secrets/db
     healthcheck:
       test: [CMD, precheck, check, "file:///dev/shm/ready"]
       start_period: 1h
@@ -23,6 +29,8 @@ services:
     image: alpine:3
     command: [sleep, infinity]
     init: true
+    environment: *settings
+    secrets: [db]
     depends_on:
       ready: {condition: service_healthy}
 secrets:

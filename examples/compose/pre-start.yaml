@@ -10,13 +10,17 @@ services:
     image: alpine:3
     command: [sleep, infinity]
     init: true
+    environment:
+      DB_HOST: db
+      DB_PORT: 5432
+      DB_NAME: shop
+      DB_USER: app
+      DB_PASSWORD_FILE: /run/secrets/db
     secrets: [db]
     depends_on: [db]
     pre_start:
       - image: service-precheck
-        command:
-          - --timeout=2m
-          - "postgres://app@db/shop#password-file=/run/secrets/db"
+        command: ["--timeout=2m", "auto#login#required"]
 secrets:
   db:
     # The gate runs as user 65532, which must be able to read this file.

@@ -4,8 +4,7 @@ kind: Pod
 metadata:
   name: annotated
   annotations:
-    service-precheck/wait-for: |
-      cache
+    service-precheck/wait-for: auto#login
 spec:
   containers:
     - name: app
@@ -13,4 +12,7 @@ spec:
       image: service-precheck
       imagePullPolicy: IfNotPresent
       args: ["--help"]
+      env:
+        # In your application, this comes from a Secret.
+        - {name: DATABASE_URL, value: "mysql://app:app-secret@database/shop"}
   restartPolicy: Never

@@ -8,11 +8,17 @@ spec:
     - name: precheck
       image: service-precheck
       imagePullPolicy: IfNotPresent
-      args: ["cache"]
+      args: ["--timeout=5m", "auto#login#required"]
+      env:
+        # The same variables as in the application.
+        - {name: DATABASE_URL, value: "mysql://app:app-secret@database/shop"}
   containers:
     - name: app
       # Your application. This one only prints a help text.
       image: service-precheck
       imagePullPolicy: IfNotPresent
       args: ["--help"]
+      env:
+        # In your application, this comes from a Secret.
+        - {name: DATABASE_URL, value: "mysql://app:app-secret@database/shop"}
   restartPolicy: Never

@@ -34,6 +34,8 @@ from tools.cluster.settings import BIN, STATE
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples" / "kubernetes"
+# The MariaDB of the guides.
+DATABASE = EXAMPLES / "database.yaml"
 EXPECTED = ROOT / "tests" / "cluster" / "expected"
 # Maps each image in the examples to the image that the tests use instead.
 IMAGES = {

@@ -68,7 +68,7 @@ def repository_of(page: str, parent: Path) -> Path:
         (clone / folder).symlink_to(ROOT / folder)
     subprocess.run(["sh", "-ec", blocks(page, "sh")[0]], cwd=clone, check=True)
     for file in repository.rglob("*.yaml"):
-        text = file.read_text().replace("busybox:1.37", IMAGES["busybox"])
+        text = file.read_text().replace("mariadb:11.4", IMAGES["mariadb"])
         file.write_text(text.replace(f"image: {DEFAULT_IMAGE}\n", f"image: {GATE_IMAGE}\n"))
     return repository
 

@@ -18,13 +18,15 @@ from tools.cluster.settings import BIN, kubeconfig
 
 BUSYBOX = f"{REGISTRY}/busybox:1"
 OURS = f"{REGISTRY}/service-precheck:1"
+# A gate prints this after its login to the database of the guides.
+LOGGED_IN = "ready: mysql://app:***@database:3306/shop"
 
 
 def follow_guide(namespace: Namespace, heading: str) -> None:
     """Run the kubectl commands in one section of the Kubernetes guide, and compare the log."""
     page = guide("kubernetes")
     lines = commands(section(page, heading))
-    apply, logs, create, wait = (line[1:] for line in lines if line[0] == "kubectl")
+    apply, logs, start_database, wait = (line[1:] for line in lines if line[0] == "kubectl")
     namespace.apply(ROOT / apply[-1])
     (shown,) = normalized(blocks(page, "text")[0].replace(".default.", ".namespace."))
 
@@ -33,8 +35,9 @@ def follow_guide(namespace: Namespace, heading: str) -> None:
         return normalized(text.replace(namespace.name, "namespace"))
 
     until(lambda: shown in log(), namespace.problems)
-    namespace.kubectl(*create)
+    namespace.apply(ROOT / start_database[-1])
     namespace.kubectl(*wait)
+    assert LOGGED_IN in namespace.kubectl(*logs)
 
 
 RESTRICTED = "pod-security.kubernetes.io/enforce=restricted"

@@ -149,15 +149,15 @@ def test_own_options_come_first(capsys: Capture) -> None:
 
 
 @pytest.mark.parametrize("file", ["", "README.md"])
-def test_the_three_steps(file: str) -> None:
+def test_the_two_steps(file: str) -> None:
     """The overview and the README teach the same valid commands."""
     text = (SOURCE.parent / file).read_text() if file else overview()
-    *_, first, second, third = (line for line in text.splitlines() if line.endswith("-- my-app"))
-    assert first.strip() == "precheck auto -- my-app"
-    assert second.strip() == "precheck 'auto#login' -- my-app"
-    assert "#column=" in third
-    for line in (second, third):
-        understand(shlex.split(line)[1:], {"DATABASE_URL": "postgres://app:secret@db/shop"})
+    lines = re.findall(r"precheck (.+) -- my-app", text)
+    first, second, *_, last = (shlex.split(line) for line in lines)
+    assert first == ["auto#login"]
+    assert second == ["auto#login#required"]
+    assert last[0] == "auto#login"
+    assert understand(last, {"DATABASE_URL": "postgres://app:secret@db/shop"}).root.members
 
 
 @pytest.mark.parametrize(

@@ -41,7 +41,7 @@ from harness.cluster.policy import (
     repository_of,
     wait_for_policy,
 )
-from harness.cluster.workloads import restrict, server, workload
+from harness.cluster.workloads import LOGGED_IN, restrict, server, workload
 from harness.guides import commands, guide, section
 from image.chart import chart_version
 from service_precheck.core.project import VERSION
@@ -392,13 +392,15 @@ def test_the_component(shop: Shop) -> None:
     ("strategy", "in_hook"),
     [pytest.param(None, [COMPONENT_GATE], marks=pytest.mark.smoke), ("nohooks", [])],
 )
+@pytest.mark.usefixtures("services")
 def test_the_guide_to_helm(
     shop: Shop, tmp_path: Path, strategy: str | None, in_hook: list[str]
 ) -> None:
     """The shop does not restart. By default, a hook with the label gets a gate, too."""
     namespace = shop.namespace
     restrict(namespace)
-    folder = repository_of(section(guide("flux"), "Add a gate to a HelmRelease"), tmp_path)
+    page = section(guide("flux"), "Add a gate to a HelmRelease")
+    folder = repository_of(page, tmp_path)
     hook = labelled(restricted_pod("true"), "Job")
     hook["metadata"]["annotations"] = {"helm.sh/hook": "pre-install"}
     hook["spec"]["template"]["metadata"]["labels"] = {"app": "hook"}
@@ -413,12 +415,16 @@ def test_the_guide_to_helm(
     name = f"{namespace.name}-shop"
     until(lambda: name in namespace.kubectl("get", "helmcharts", "-o=name"), shop.problems)
     shop.flux.publish(namespace.name, name, "1.0.0", story.files_in(folder / "charts"), "helmchart")
+    start_database, rollout, logs = (words[3:] for words in commands(page) if words[0] == "kubectl")
+    until(lambda: "[name-not-found]" in namespace.kubectl(*logs, check=False), shop.problems)
+    # The database has no resource limits.
+    namespace.kubectl("delete", "resourcequota", "quota")
+    namespace.apply(folder / start_database[-1])
+    namespace.kubectl(*rollout)
     until(lambda: shop.applied(revision), shop.problems)
 
-    _, _, _, *logs = commands(guide("flux"))[-1]
-    assert "GET /hostname returned 200" in namespace.kubectl(*logs)
+    assert LOGGED_IN in namespace.kubectl(*logs)
     assert set(namespace.restarts().values()) == {0}
-    assert order(namespace.pod("api")) == []
     assert order(namespace.pod("hook")) == in_hook
 
 

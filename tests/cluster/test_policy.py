@@ -14,7 +14,16 @@ import pytest
 import yaml
 
 from harness.cluster.asking import User
-from harness.cluster.helpers import EXAMPLES, IMAGES, Namespace, Object, gate_result, new, until
+from harness.cluster.helpers import (
+    DATABASE,
+    EXAMPLES,
+    IMAGES,
+    Namespace,
+    Object,
+    gate_result,
+    new,
+    until,
+)
 from harness.cluster.policy import (
     GATE_IMAGE,
     HARDENED,
@@ -27,9 +36,10 @@ from harness.cluster.policy import (
     through_component,
     why,
 )
-from harness.cluster.workloads import BUSYBOX, RESTRICTED, follow_guide
+from harness.cluster.workloads import BUSYBOX, LOGGED_IN, RESTRICTED, follow_guide
 from harness.daemon import Daemon
-from harness.deploy import with_component
+from harness.deploy import image_fields, with_component
+from harness.guides import blocks, guide
 from harness.ports import free_port
 from harness.tls import Authority
 from service_precheck.arguments import OPEN, WAIT_FOR
@@ -113,9 +123,20 @@ def wait_running(namespace: Namespace) -> None:
     assert gate_result(namespace.get("pod", "shop"))["exitCode"] == 0
 
 
+@pytest.mark.usefixtures("services")
 def test_the_guide(own: Namespace) -> None:
     """The guide's pod waits, and then starts."""
     follow_guide(own, "Add the gate with an annotation")
+
+
+@pytest.mark.usefixtures("services")
+def test_the_guide_to_the_component(namespace: Namespace) -> None:
+    """The gate of the guide's Deployment logs in with the application's Secret."""
+    workload_block, *_ = blocks(guide("kustomize"), "yaml")
+    shop = yaml.safe_load(workload_block.replace("busybox:1.37", BUSYBOX))
+    namespace.apply(*with_component(shop, **image_fields(GATE_IMAGE)), DATABASE)
+    namespace.wait_ready()
+    assert LOGGED_IN in namespace.kubectl("logs", "deployment/shop", "-c", injection.COMPONENT_GATE)
 
 
 @pytest.mark.parametrize(("prepare", "memory"), [(dict, "8Mi"), (through_component, "32Mi")])

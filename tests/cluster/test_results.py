@@ -60,7 +60,7 @@ def test_add_gates_safely(own: Namespace) -> None:
 
     The workload without a gate has the same variable, and gets no finding.
     """
-    (trial,) = set(re.findall(r"auto#timeout=\w+", RUNBOOK))
+    (trial,) = set(re.findall(r"auto#login#timeout=\w+", RUNBOOK))
     unused = {"REDIS_URL": "redis://old-cache:6379"}
     own.apply(application("shop", trial, unused, replicas=2), application("no-gate", "", unused))
     own.wait_ready()
@@ -70,7 +70,7 @@ def test_add_gates_safely(own: Namespace) -> None:
     assert re.search(r"shop-\S+ started .+ ago without redis://old-cache:6379", why(own))
 
     (option,) = re.findall(r"#ignore=\w+", finding["right"])
-    own.apply(application("shop", f"auto{option}", unused, replicas=2))
+    own.apply(application("shop", f"auto#login{option}", unused, replicas=2))
     own.wait_ready()
     until(lambda: not skipped(own), own.problems)
     assert "old-cache" not in why(own)

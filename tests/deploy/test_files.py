@@ -126,7 +126,6 @@ def test_invalid_values(value: str, capfd: pytest.CaptureFixture[str]) -> None:
 def test_the_guide_to_the_component() -> None:
     """The guide's workload gets a gate with the guide's image. Other workloads stay the same."""
     shop, _, images = map(yaml.safe_load, blocks(guide("kustomize"), "yaml"))
-    shop["spec"]["template"]["spec"] = {"containers": [APP]}
     other, changed = with_component(workload("db"), shop, **images)
     (gate,) = changed["spec"]["template"]["spec"]["initContainers"]
     assert (gate["name"], gate["image"]) == (COMPONENT_GATE, "registry.example/service-precheck:1")

@@ -222,8 +222,6 @@ def test_pre_start_waits(project: Project) -> None:
     app = project.services["app"]
     project.services["db"]["networks"] = app["networks"] = ["backend"]
     project.document["networks"] = {"backend": {}}
-    app["environment"] = {"DATABASE_URL": "postgres://app@db/shop"}
-    app["pre_start"][0]["command"][1] = "env(DATABASE_URL)#password-file=/run/secrets/db"
     project.log_in(then="sleep 1; exit 7")
     for _ in range(2):
         done = project.late(*TESTS)
@@ -269,7 +267,7 @@ def test_auto_in_miniflux(project: Project, engine: Engine) -> None:
     """With the lines from the guide, Miniflux waits for a late database. Without, it restarts."""
     folder = engine.folder()
     shutil.copy(need_cached("miniflux"), folder)
-    lines = blocks(guide("own-image"), "dockerfile")[0].replace('"db:5432"', '"auto"')
+    lines = blocks(guide("own-image"), "dockerfile")[0]
     (folder / "Dockerfile").write_text(f"FROM alpine:3\nCOPY miniflux /bin/my-app\n{lines}")
     engine.docker("build", "--tag=miniflux", folder)
     password = (project.folder / "db-password").read_text().strip()

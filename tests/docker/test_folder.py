@@ -24,8 +24,8 @@ pytestmark = pytest.mark.timeout(300)
 BASES = ("alpine", "older", "newer", "scratch")
 CLI = "/precheck/bin/precheck"
 DATABASE = "postgres://app:canary@db/shop"
-# Each image gets this static program as its application.
-APPLICATION = "COPY --from=alpine /bin/busybox /busybox\n"
+# Each image gets this static program as its application, and the URL of its database.
+APPLICATION = f"COPY --from=alpine /bin/busybox /busybox\nENV DATABASE_URL={DATABASE}\n"
 
 
 @pytest.fixture(scope="module")
@@ -124,6 +124,17 @@ def test_the_authorities_of_the_image(engine: Engine, bundle: str) -> None:
     """The gate trusts an authority that somebody has added in Alpine's or Red Hat's way."""
     done = check(engine, "in-alpine", "rediss://cache", f"-v{engine.work}/ca.pem:{bundle}")
     assert done.returncode == 0, done.stdout
+
+
+def test_the_gate_logs_in(engine: Engine) -> None:
+    """With the guide's lines, the application starts only if its own password works."""
+    run = ("docker", "run", "--rm", "--network=shop", "-ePRECHECK_TIMEOUT=5")
+    application = ("in-alpine", "echo", "started")
+    assert "\nstarted" in engine.run(*run, *application).stdout
+    wrong = DATABASE.replace("canary", "wrong")
+    refused = engine.run(*run, f"-eDATABASE_URL={wrong}", *application)
+    assert refused.returncode == 124
+    assert "auth-refused" in refused.stdout
 
 
 @pytest.mark.smoke

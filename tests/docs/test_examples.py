@@ -276,6 +276,7 @@ def test_gitlab_lint_job(stack: str, status: int, tmp_path: Path) -> None:
 # These modules use every file in a folder, without naming each.
 WHOLE_FOLDERS = {
     "custom-scheme": "tests/cli/test_custom_scheme.py",
+    "helm": "tests/cluster/test_example_chart.py",
     "kubernetes/etcd": "tests/cluster/test_etcd.py",
     "kubernetes/migrations/app": "harness/cluster/migrations/versions.py",
     "kubernetes/migrations/chart": "harness/cluster/migrations/deployers.py",

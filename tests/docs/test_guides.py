@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import re
 import shlex
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -14,7 +13,6 @@ import yaml
 from harness.guides import DOCS, ROOT, blocks, guide
 from harness.process import CLI, run
 from service_precheck.cli.gate import understand
-from service_precheck.core.project import DEFAULT_IMAGE
 
 RUN = re.compile(r"<!-- run -->\n```console\n\$ precheck (.*?)\n(.*?)```", re.DOTALL)
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
@@ -41,13 +39,13 @@ def test_every_sample_of_manifests_is_in_use() -> None:
     assert subcommands == {"graph", "lint"}
 
 
-@pytest.mark.parametrize("name", ["kubernetes", "pods"])
+@pytest.mark.parametrize("name", ["argo-cd", "kubernetes", "pods"])
 def test_targets_for_pods_are_valid(name: str) -> None:
     """The gate accepts the `args` of each init container on the page, and each annotation."""
     for block in map(yaml.safe_load, blocks(guide(name), "yaml")):
         if annotations := block.get("podAnnotations", block.get("metadata", {}).get("annotations")):
             arguments = annotations["service-precheck/wait-for"].splitlines()
-        elif "containers" in block:
+        elif "containers" in block or block.get("kind") == "Application":
             continue
         else:
             (gate,) = block.get("spec", block)["initContainers"]
@@ -55,29 +53,13 @@ def test_targets_for_pods_are_valid(name: str) -> None:
         assert understand(arguments, {"DATABASE_URL": "postgresql://db"}).root.members
 
 
-@pytest.mark.slow
-def test_repository_for_flux(tmp_path: Path) -> None:
-    """The Flux guide creates a repository that has no errors in the Kustomization's namespace.
-
-    Its gates use the image that the guide has pushed, or else the published one.
-    """
-    page, _ = guide("flux").split("## Add a gate to a HelmRelease")
-    for name in ("clone", "shop"):
-        (tmp_path / name).mkdir()
-    (tmp_path / "clone/examples").symlink_to(ROOT / "examples")
-    copy = "".join(block for block in blocks(page, "sh") if block.startswith(("cp ", "sed ")))
-    pushed = re.findall(r"docker push (.+)", page)
-    # BSD's sed needs an argument after -i.
-    subprocess.run(
-        ["sh", "-ec", copy.replace(" -i ", " -i.old ")], cwd=tmp_path / "clone", check=True
-    )
-    _, kustomization = yaml.safe_load_all(blocks(page, "yaml")[0])
-    namespace = kustomization["spec"]["targetNamespace"]
-    done = run("lint", "-n", namespace, str(tmp_path / "shop"), command=CLI)
-    assert done.status == 0, done.stdout
-    text = "".join(path.read_text() for path in (tmp_path / "shop").glob("*.yaml"))
-    assert set(re.findall(r"\.(\w+)\.svc", text)) == {namespace}
-    assert set(re.findall(r"image: (.*precheck.*)", text)) == set(pushed or [DEFAULT_IMAGE])
+def test_the_page_for_charts_is_the_example() -> None:
+    """Each block on the page is a part of the chart that a cluster test installs."""
+    files = (ROOT / "examples/helm/shop").rglob("*.yaml")
+    chart = "".join(file.read_text() for file in files)
+    shown = blocks(guide("charts"), "yaml")
+    assert shown
+    assert [block for block in shown if block not in chart] == []
 
 
 def test_recipe_for_migrations_is_the_example() -> None:

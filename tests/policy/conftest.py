@@ -5,6 +5,7 @@ from tests.cluster.conftest import (
     namespace,
     pytest_runtest_makereport,
     pytest_sessionfinish,
+    services,
 )
 
-__all__ = ["cluster", "namespace", "pytest_runtest_makereport", "pytest_sessionfinish"]
+__all__ = ["cluster", "namespace", "pytest_runtest_makereport", "pytest_sessionfinish", "services"]

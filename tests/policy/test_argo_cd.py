@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from harness.cluster.helpers import Cluster, Namespace, Object, gate_result, new, until
+from harness.cluster.helpers import DATABASE, Cluster, Namespace, Object, gate_result, new, until
 from harness.cluster.policy import (
     ABSENT_IMAGE,
     GATE_IMAGE,
@@ -26,7 +26,7 @@ from harness.cluster.policy import (
     wait_for_policy,
     why,
 )
-from harness.cluster.workloads import job, server, workload
+from harness.cluster.workloads import LOGGED_IN, job, server, workload
 from harness.deploy import image_fields
 from harness.guides import commands, guide, section
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
@@ -96,13 +96,14 @@ def follow(cluster: Cluster, heading: str) -> str:
     return outputs[-1]
 
 
+@pytest.mark.usefixtures("services")
 def test_the_guide(cluster: Cluster, namespace: Namespace) -> None:
     """The shop does not restart. The runbook's value then switches the policy off."""
     follow(cluster, "2. Install the policy")
     # This is the guide's pause. The API server reloads its policies only once a second.
     wait_for_policy(namespace, is_active=True)
     log = follow(cluster, "3. Annotate the pods")
-    assert "GET /hostname returned 200" in log
+    assert LOGGED_IN in log
     restarts = "--output=jsonpath={..restartCount}"
     assert set(cluster.kubectl("-n=shop", "get", "pods", restarts).split()) == {"0"}
 
@@ -112,10 +113,12 @@ def test_the_guide(cluster: Cluster, namespace: Namespace) -> None:
     wait_for_policy(namespace, is_active=False)
 
 
+@pytest.mark.usefixtures("services")
 def test_one_application_with_the_policy(namespace: Namespace) -> None:
     """Because of the policy's sync wave, the pods of the first sync get a gate."""
     shop = application("shop")
     shop["spec"]["sources"] = [shop["spec"].pop("source"), application("policy")["spec"]["source"]]
+    namespace.apply(DATABASE)
     assert gate_result(sync(shop, namespace))["exitCode"] == 0
 
 

@@ -12,7 +12,7 @@ spec:
     helm:
       valuesObject:
         podAnnotations:
-          service-precheck/wait-for: env(API_URL)
+          service-precheck/wait-for: auto#login
   destination: {server: "https://kubernetes.default.svc", namespace: shop}
   syncPolicy:
     automated: {prune: true, selfHeal: true}

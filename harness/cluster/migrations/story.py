@@ -16,9 +16,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from harness.cluster.helpers import TIMEOUT_SECONDS, Namespace, Object, until
+from harness.cluster.helpers import DATABASE, TIMEOUT_SECONDS, Namespace, Object, until
 from harness.cluster.migrations.deployers import Deployer
-from harness.cluster.migrations.versions import EXAMPLE, FAILING, FIRST, QUICK, SLOW, TAKE_LOCK
+from harness.cluster.migrations.versions import FAILING, FIRST, QUICK, SLOW, TAKE_LOCK
 from harness.cluster.policy import installed
 from harness.cluster.workloads import RESTRICTED
 
@@ -74,7 +74,7 @@ class Releases:
             yield from self._steps()
 
     def _steps(self) -> Iterator[Step]:
-        self._namespace.apply(EXAMPLE / "database.yaml")
+        self._namespace.apply(DATABASE)
         for step, version in ((Step.INSTALL, FIRST), (Step.UPGRADE, QUICK)):
             self._deployer.release(version)
             self._deployer.wait_for_success()
@@ -82,9 +82,9 @@ class Releases:
             self._replace_pod(step, version)
             yield step
 
-        with self._holding_lock():
+        with holding_lock(self._namespace):
             self._deployer.release(SLOW)
-            until(lambda: self.sql(COUNT_WAITING) == ["1"], "the slow migration")
+            until(lambda: sql(self._namespace, COUNT_WAITING) == ["1"], "the slow migration")
             self._replace_pod(Step.SLOW_MIGRATION, QUICK)
             self._check_new_pod(Step.SLOW_MIGRATION, SLOW)
             yield Step.SLOW_MIGRATION
@@ -122,10 +122,6 @@ class Releases:
         """Return the log of the migration, or kubectl's error if there is none."""
         return self._namespace.kubectl("logs", "--selector=app=migrate", check=False)
 
-    def sql(self, statement: str) -> list[str]:
-        """Run a statement as the database's administrator, and return the words of its result."""
-        return self._namespace.kubectl(*IN_DATABASE, *CLIENT, f"--execute={statement}").split()
-
     def _check_new_pod(self, step: Step, version: int) -> None:
         """Record it if the pod of a version has started early."""
         if self._started_pod(version).has_crashed:
@@ -157,14 +153,20 @@ class Releases:
         until(has_started, self._namespace.problems)
         return started[0]
 
-    @contextmanager
-    def _holding_lock(self) -> Iterator[None]:
-        """Hold the lock that the slow migration needs, in a session that lasts until its KILL."""
-        holder = shlex.join([*CLIENT, f"--execute={TAKE_LOCK} DO SLEEP(3600)"])
-        self._namespace.kubectl(*IN_DATABASE, "sh", "-c", f"{holder} >/dev/null 2>&1 &")
-        until(lambda: self.sql("SELECT IS_FREE_LOCK('slow')") == ["0"], "the lock")
-        yield
-        self.sql("KILL IS_USED_LOCK('slow')")
+
+def sql(namespace: Namespace, statement: str) -> list[str]:
+    """Run a statement as the database's administrator, and return the words of its result."""
+    return namespace.kubectl(*IN_DATABASE, *CLIENT, f"--execute={statement}").split()
+
+
+@contextmanager
+def holding_lock(namespace: Namespace) -> Iterator[None]:
+    """Hold the lock that the slow migration needs, in a session that lasts until its KILL."""
+    holder = shlex.join([*CLIENT, f"--execute={TAKE_LOCK} DO SLEEP(3600)"])
+    namespace.kubectl(*IN_DATABASE, "sh", "-c", f"{holder} >/dev/null 2>&1 &")
+    until(lambda: sql(namespace, "SELECT IS_FREE_LOCK('slow')") == ["0"], "the lock")
+    yield
+    sql(namespace, "KILL IS_USED_LOCK('slow')")
 
 
 def _shop_pod(pod: Object) -> ShopPod:

@@ -10,10 +10,10 @@ from service_precheck.system.environment import command_name
 
 IN_EXTRA_CLI = ("completion", "graph", "lint", "why")
 _OVERVIEW = """\
-Wait for the servers in the environment variables, then start your application:
-  precheck auto -- my-app
-Also log in, with the user and the password in these variables:
+Log in to the servers in the environment variables, then start your application:
   precheck 'auto#login' -- my-app
+That waits three minutes at most. To wait as long as it takes:
+  precheck 'auto#login#required' -- my-app
 Also require something more, such as a migration:
   precheck 'auto#login' 'env(DATABASE_URL)#column=orders.note' -- my-app
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from harness.cluster.helpers import Namespace, until
 from harness.cluster.migrations.deployers import Deployer
-from harness.cluster.migrations.story import Releases, Step
+from harness.cluster.migrations.story import Releases, Step, sql
 from harness.cluster.migrations.versions import FAILING, SLOW, load_images
 
 
@@ -41,10 +41,10 @@ def assert_safe_releases(namespace: Namespace, deployer: Deployer) -> None:
     # The old version's Job succeeds, and leaves the failed migration for a person to repair.
     namespace.wait_ready()
     until(lambda: "nothing to do" in releases.job_log(), releases.job_log)
-    assert releases.sql("SELECT version, dirty FROM schema_migrations") == [str(FAILING), "1"]
+    assert sql(namespace, "SELECT version, dirty FROM schema_migrations") == [str(FAILING), "1"]
     assert releases.pods(FAILING) == []
 
     # The Job's script also succeeds if the newer migration has not failed.
-    releases.sql("UPDATE schema_migrations SET dirty = FALSE")
+    sql(namespace, "UPDATE schema_migrations SET dirty = FALSE")
     (pod,) = releases.pods(SLOW)
     assert "nothing to do" in namespace.kubectl("exec", pod.name, "--", "sh", "/app/migrate.sh")

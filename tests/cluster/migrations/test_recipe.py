@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.cluster.helpers import Namespace
+from harness.cluster.helpers import DATABASE, Namespace
 from harness.cluster.migrations.deployers import HelmDeployer
 from harness.cluster.migrations.django_shop import DJANGO_SHOP, load_django_images
 from harness.cluster.migrations.versions import EXAMPLE, FAILING, SLOW
@@ -42,7 +42,7 @@ def test_releases_with_django(namespace: Namespace, tmp_path: Path, enter: Enter
 )
 def test_lint_accepts_the_recipe(tool: str, verb: str, folder: str, tmp_path: Path) -> None:
     """`lint` has no warning, although the migration files exist only in the pod."""
-    shutil.copy(EXAMPLE / "database.yaml", tmp_path)
+    shutil.copy(DATABASE, tmp_path)
     (tmp_path / "release.yaml").write_text(program(tool, verb, str(EXAMPLE / folder)))
     done = run("lint", str(tmp_path), command=CLI)
     assert done.stdout == "checked 3 workloads: 0 errors, 0 warnings\n"

@@ -1,4 +1,5 @@
-image: busybox:1.37
+image: mariadb:11.4
+password: app-secret
 # The annotations of the shop's pods.
 podAnnotations: {}
 resources:

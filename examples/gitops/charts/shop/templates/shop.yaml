@@ -1,5 +1,16 @@
 ---
-# The shop exits if it cannot reach its API.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: shop
+stringData:
+  DB_HOST: database
+  DB_PORT: "3306"
+  DB_NAME: shop
+  DB_USER: app
+  DB_PASSWORD: "{{ .Values.password }}"
+---
+# The shop exits if it cannot log in to its database.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -16,36 +27,11 @@ spec:
       containers:
         - name: shop
           image: "{{ .Values.image }}"
-          command: [sh, -c, 'wget -qO- "$API_URL" && exec sleep infinity']
-          env:
-            - {name: API_URL, value: "http://api/hostname"}
-          resources: {{ toJson .Values.resources }}
-          securityContext: {{ toJson .Values.securityContext }}
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: api
-spec:
-  selector: {app: api}
-  ports: [{port: 80, targetPort: 8000}]
----
-# The API needs 15 seconds to start.
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: api
-spec:
-  selector:
-    matchLabels: {app: api}
-  template:
-    metadata:
-      labels: {app: api}
-    spec:
-      terminationGracePeriodSeconds: 1
-      containers:
-        - name: api
-          image: "{{ .Values.image }}"
-          command: [sh, -c, sleep 15 && exec httpd -f -p 8000 -h /etc]
+          command: [sh, -ec]
+          args:
+            - |
+              MYSQL_PWD=$DB_PASSWORD mariadb --no-defaults -h $DB_HOST -u $DB_USER $DB_NAME -e 'DO 1'
+              exec sleep infinity
+          envFrom: [{secretRef: {name: shop}}]
           resources: {{ toJson .Values.resources }}
           securityContext: {{ toJson .Values.securityContext }}

@@ -1,5 +1,5 @@
 ---
-# A MariaDB with an empty database.
+# A MariaDB with an empty database, for the examples in the guides.
 apiVersion: v1
 kind: Service
 metadata:
