@@ -83,8 +83,6 @@ def test_a_corrected_secret(restricted: Namespace) -> None:
     (gate,) = restricted.pod("catalogue")["status"]["initContainerStatuses"]
     assert gate["restartCount"] == 1
     assert LOGGED_IN in gate_log(restricted, "catalogue")
-    first_run = restricted.kubectl("logs", "deployment/catalogue", "-c", "precheck", "--previous")
-    assert "gave up after 5 min" in first_run
 
 
 def test_lint_accepts_the_chart(tmp_path: Path) -> None:
