@@ -370,8 +370,6 @@ def test_the_role_of_a_wait_script(namespace: Namespace, tmp_path: Path) -> None
         until(lambda: gate.stderr.count("[missing-object]") == 2, lambda: gate.stderr)
         namespace.apply(job("setup", "true"))
         gate.wait_output("ready: kube://job/setup")
-        lists = account.requests()["list", "jobs", 200]
-        until(lambda: account.requests()["list", "jobs", 200] > lists, "another list")
         assert gate.running()
         namespace.apply(new("ConfigMap", "settings"))
         assert gate.wait(60).status == 0

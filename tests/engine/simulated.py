@@ -119,6 +119,8 @@ class Simulation:
         self._events: list[tuple[float, int, Callable[[], object]]] = []
         self._count = 0
         self.watched: dict[str, list[float]] = {}
+        # The watches of these hosts end after their last report.
+        self.forbidden_watches: set[str] = set()
         self.threads = 64
         self._changes: dict[str, tuple[tuple[float, Verdict | Exception], ...]] = {}
         self._patched = pytest.MonkeyPatch()
@@ -222,7 +224,8 @@ class Simulation:
                 if isinstance(what, Exception):
                     raise what
                 yield what
-        raise _EndlessError
+        if target.host not in self.forbidden_watches:
+            raise _EndlessError
 
     # The gate uses the following methods instead of those of `Workers`.
 

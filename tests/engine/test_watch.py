@@ -205,6 +205,25 @@ def test_target_without_a_thread_for_its_watch_is_probed(sim: Simulation) -> Non
     assert not sim.watched
 
 
+def test_probes_replace_a_forbidden_watch(sim: Simulation) -> None:
+    """The probes follow the schedule, and the gate does not ask for the watch again."""
+    sim.reports("a", (0.0, DOWN))
+    sim.up("a", 50.0)
+    sim.forbidden_watches.add("a")
+    assert sim.run("w://a#interval=30s").status == ExitStatus.OPEN
+    assert sim.probed["a"] == pytest.approx([0.0, 30.0, 60.0], rel=0.2)
+    assert sim.watched == {"a": [0.0]}
+
+
+def test_target_without_a_watch_is_confirmed(sim: Simulation) -> None:
+    """The gate stays closed if the object has gone while it was waiting for another target."""
+    sim.reports("a", (0.0, UP))
+    sim.script("a", lambda elapsed: UP if elapsed < 10.0 else DELETED)
+    sim.forbidden_watches.add("a")
+    sim.up("db", 20.0)
+    assert sim.run("w://a", "x://db", timeout=60).status == ExitStatus.TIMED_OUT
+
+
 def test_timeout_of_a_watched_target(sim: Simulation) -> None:
     """When the timeout of a watched target passes, the target has failed."""
     sim.reports("a", (0.0, DOWN), (10.0, UP))

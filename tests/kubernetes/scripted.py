@@ -182,7 +182,6 @@ def _fresh(monkeypatch: pytest.MonkeyPatch) -> None:
     """Forget the custom kinds and plugins of earlier tests, and allow watches without a pause
     between them."""
     monkeypatch.setattr(probe, "MIN_WATCH_INTERVAL_SECONDS", 0.0)
-    monkeypatch.setattr(probe, "POLL_INTERVAL_SECONDS", 0.0)
     monkeypatch.setattr(discovery, "_found", {})
     monkeypatch.setattr(discovery, "_missing", {})
     monkeypatch.setattr(exec_credentials, "_plugins", {})

@@ -183,7 +183,7 @@ class Prober:
             polls=pacing.polls,
         )
         self._awaited[leaf] = order
-        if leaf.plan.target.scheme.watch is not None and not self._once:
+        if session.can_watch and not self._once:
             watch = partial(session.watch, order, stops_at_final=self._stops_at_final)
             if self._workers.watch(leaf, watch):
                 pacing.activity = Activity.WATCHING

@@ -82,6 +82,8 @@ class ProbeSession:
         # The last order whose attempt has begun, and the time at which it began.
         self.start: tuple[AttemptOrder | None, float] = (None, math.inf)
         self.summary = AttemptSummary()
+        # A watch ends if the server does not allow it. From then on, the target needs probes.
+        self.can_watch = plan.target.scheme.watch is not None
         # The secrets of the target that the last attempt has used.
         self.secrets = Secrets(plan.target.secrets, plan.text)
         # Each attempt inherits these four. See `Attempt`.
@@ -126,7 +128,9 @@ class ProbeSession:
                 if may_stop and verdict.final and verdict.ready:
                     return verdict
                 report(verdict)
-            return Verdict(Cause.CLOSED_EARLY, "the watch ended", inconclusive=True)
+            self.can_watch = False
+            attempt.restart()
+            return target.scheme.probe(target, attempt)
 
         return self._attempt(order, report_all)
 

@@ -51,16 +51,13 @@ def test_next_watch_continues_from_the_bookmark(api: ApiServer, config: Path) ->
     assert next(verdicts).cause == "missing-object"
 
 
-def test_lists_replace_a_forbidden_watch(api: ApiServer, config: Path) -> None:
-    """The gate asks for the watch only once. A forbidden list is still an error."""
-    api.lists = [listed("10"), listed("11"), listed("12", named("a")), status(403, "no list")]
-    api.watches = [status(403, "no watch")]
-    verdicts = watching(f"kube://cm/a#kubeconfig={config}")
-    assert next(verdicts).cause == "missing-object"
-    assert next(verdicts).ready
+def test_a_forbidden_watch_ends(api: ApiServer, config: Path) -> None:
+    """The engine then repeats the list. A forbidden list is still an error."""
+    target = f"kube://cm/a#kubeconfig={config}"
+    api.lists, api.watches = [listed("10"), status(403, "no list")], [status(403, "no watch")]
+    assert [verdict.cause for verdict in watching(target)] == ["missing-object"]
     with pytest.raises(NotReady, match="no list"):
-        next(verdicts)
-    assert api.verbs() == ["list", "watch", "list", "list", "list"]
+        next(watching(target))
 
 
 def test_a_watch_has_the_limit_of_a_list(

@@ -6,10 +6,9 @@ needs no permission for other objects, and the list works even before the object
 ends each watch after 5 to 10 minutes, and the next watch continues from the same point. This costs
 the API server one open connection, and one message for each change of the object.
 
-If the server disappears, the gate notices it within 25 s, by TCP keepalive. Two callers request
-only the list: the command `precheck check`, and a gate that has no thread left for a watch.
-
-The Role of a wait script often allows a list, but not a watch. The gate then repeats the list.
+If the server disappears, the gate notices it within 25 s, by TCP keepalive. Three callers request
+only the list: the command `precheck check`, a gate that has no thread left for a watch, and a gate
+whose Role does not allow a watch.
 """
 
 import os
@@ -41,8 +40,6 @@ from .view import View
 # The shortest time between the starts of two watches, in seconds. A server may end each watch
 # immediately.
 MIN_WATCH_INTERVAL_SECONDS = 1.0
-# The time between two lists if the user may not watch. The usual wait scripts poll as often.
-POLL_INTERVAL_SECONDS = 2.0
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -60,14 +57,16 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 
 def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
-    """Yield the verdict on the target, and a new one whenever the verdict changes. Never end."""
+    """Yield the verdict on the target, and a new one whenever the verdict changes.
+
+    End only if the server forbids the watch.
+    """
     with _locate(target, attempt) as access:
         objects = _Objects(target, access.namespace, attempt)
         began = float("-inf")
         while True:
-            interval = MIN_WATCH_INTERVAL_SECONDS if objects.may_watch else POLL_INTERVAL_SECONDS
             try:
-                clock.sleep(max(0.0, began + interval - clock.monotonic()))
+                clock.sleep(max(0.0, began + MIN_WATCH_INTERVAL_SECONDS - clock.monotonic()))
                 began = clock.monotonic()
                 attempt.restart()
                 with _client(target, access, attempt) as client:
@@ -78,13 +77,16 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
                     for _ in objects.watch(client):
                         yield from objects.changed_verdict()
                     was_short = clock.monotonic() - began < MIN_WATCH_INTERVAL_SECONDS
-                    if not objects.may_watch or (was_short and objects.version == version):
+                    if was_short and objects.version == version:
                         # The watch ended before it sent anything, and the next one might do the
                         # same. So list the objects again.
                         objects.version = ""
             except Gone:
                 objects.version = ""
             except NotReady as error:
+                # The objects have a version once a list has succeeded.
+                if error.verdict.cause == Cause.FORBIDDEN and objects.version:
+                    return
                 raise objects.explain(error) from error
 
 
@@ -111,7 +113,6 @@ class _Objects:
         self._last_contact = clock.monotonic()
         self._last_verdict: Verdict | None = None
         self.version = ""
-        self.may_watch = True
 
     @property
     def what(self) -> str:
@@ -150,17 +151,7 @@ class _Objects:
         self._last_contact = clock.monotonic()
 
     def watch(self, client: Client) -> Iterator[None]:
-        """Apply each change that the server reports, until it ends or forbids the watch."""
-        if not self.may_watch:
-            return
-        try:
-            yield from self._apply_changes(client)
-        except NotReady as error:
-            if error.verdict.cause != Cause.FORBIDDEN:
-                raise
-            self.may_watch = False
-
-    def _apply_changes(self, client: Client) -> Iterator[None]:
+        """Apply each change that the server reports, until it ends the watch."""
         view = self._prepare(client)
         for event in client.watch(view.query, self.version):
             self._last_contact = clock.monotonic()
