@@ -493,6 +493,14 @@ def test_timeouts(words: tuple[str, ...], *, warns: bool) -> None:
     assert [finding.rule for finding in found] == ["timeout"] * warns
 
 
+def test_a_timeout_in_a_job() -> None:
+    """Even a long one can fail the Job, so the remedy is not to raise it."""
+    (found,) = findings(
+        graph_of(workload("a", "--timeout=5m", "b:80", kind="Job"), workload("b"), B)
+    )
+    assert (found.rule, found.remedy) == ("timeout", "remove --timeout")
+
+
 def test_values_that_only_the_cluster_knows() -> None:
     """The file with the targets is in the pod, and so is the value of the variable."""
     words = ("--timeout", "$(LIMIT)", "--from", "/nowhere")

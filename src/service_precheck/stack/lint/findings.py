@@ -77,7 +77,7 @@ DESCRIPTIONS = {
     Rule.SHELL: "A container runs a shell in the gate's image, which has none.",
     Rule.SKIPPED: "A pod in the cluster started without a server, because its gate gave up on it.",
     Rule.TARGET: "A gate has an invalid target or option.",
-    Rule.TIMEOUT: "A gate in an init container fails in under two minutes, causing a back-off.",
+    Rule.TIMEOUT: "An init container's timeout can fail a Job, or is less than two minutes.",
 }
 
 

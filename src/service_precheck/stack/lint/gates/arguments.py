@@ -11,6 +11,7 @@ from service_precheck.stack.lint.findings import Finding, Level, Rule, missing
 from service_precheck.stack.model.containers.gates import GateCall, gate, has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.names.spelling import lookalikes
+from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.targets.groups import may_start_without
 from service_precheck.targets.target import OPTIONAL, TIMEOUT
@@ -31,7 +32,7 @@ def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
         yield from _missing_links(found, container)
     yield from _native_ports(found, container.workload)
     if container.where is Where.INIT:
-        yield from _short_timeouts(found, container.workload)
+        yield from _harmful_timeouts(found, container.workload)
 
 
 def _rejections(found: GateCall, workload: Workload) -> Iterator[Finding]:
@@ -89,12 +90,17 @@ def _failing_timeouts(found: GateCall) -> Iterator[tuple[str, float]]:
             yield "#timeout=", seconds
 
 
-def _short_timeouts(found: GateCall, workload: Workload) -> Iterator[Finding]:
+def _harmful_timeouts(found: GateCall, workload: Workload) -> Iterator[Finding]:
     for option, seconds in _failing_timeouts(found):
-        if seconds < _MIN_TIMEOUT_SECONDS:
+        if workload.lifetime is not Lifetime.ENDLESS:
+            problem = f"the gate in an init container has {option}, so a slow server makes it fail"
+            remedy = f"remove {option}"
+        elif seconds < _MIN_TIMEOUT_SECONDS:
             problem = (
                 f"the gate in an init container has a short {option}. After repeated timeouts, "
                 "the pod goes into Init:CrashLoopBackOff, which delays its start"
             )
             remedy = f"raise {option} to 5m, or remove it"
-            yield Finding(Level.WARNING, Rule.TIMEOUT, workload, problem, remedy)
+        else:
+            continue
+        yield Finding(Level.WARNING, Rule.TIMEOUT, workload, problem, remedy)
