@@ -8,7 +8,7 @@ spec:
     - name: precheck
       image: service-precheck
       imagePullPolicy: IfNotPresent
-      args: ["--timeout=5m", "auto#login#required"]
+      args: ["auto#login#required"]
       env:
         # The same variables as in the application.
         - {name: DATABASE_URL, value: "mysql://app:app-secret@database/shop"}

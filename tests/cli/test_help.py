@@ -156,7 +156,9 @@ def test_the_two_steps(file: str) -> None:
     first, second, *_, last = (shlex.split(line) for line in lines)
     assert first == ["auto#login"]
     assert second == ["auto#login#required"]
-    assert last[0] == "auto#login"
+    login, more = last
+    assert login == "auto#login"
+    assert re.match(r"env\(DATABASE_URL\).*#(column|migration-dir)=", more)
     assert understand(last, {"DATABASE_URL": "postgres://app:secret@db/shop"}).root.members
 
 

@@ -42,7 +42,7 @@ from harness.cluster.policy import (
     wait_for_policy,
 )
 from harness.cluster.workloads import LOGGED_IN, restrict, server, workload
-from harness.guides import commands, guide, section
+from harness.guides import ROOT, commands, guide, section
 from image.chart import chart_version
 from service_precheck.core.project import VERSION
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
@@ -405,6 +405,9 @@ def test_the_guide_to_helm(
     hook["metadata"]["annotations"] = {"helm.sh/hook": "pre-install"}
     hook["spec"]["template"]["metadata"]["labels"] = {"app": "hook"}
     (folder / "charts/shop/templates/hook.yaml").write_text(yaml.safe_dump(hook))
+    (container,) = restricted_pod("sleep", "infinity")["spec"]["containers"]
+    other = workload("Deployment", "other", container)
+    (folder / "charts/shop/templates/other.yaml").write_text(yaml.safe_dump(other))
     texts = story.files_in(folder)
     release = yaml.safe_load(texts["flux/shop.yaml"])
     release["spec"]["chart"]["spec"]["sourceRef"]["namespace"] = namespace.name
@@ -419,12 +422,13 @@ def test_the_guide_to_helm(
     until(lambda: "[name-not-found]" in namespace.kubectl(*logs, check=False), shop.problems)
     # The database has no resource limits.
     namespace.kubectl("delete", "resourcequota", "quota")
-    namespace.apply(folder / start_database[-1])
+    namespace.apply(ROOT / start_database[-1])
     namespace.kubectl(*rollout)
     until(lambda: shop.applied(revision), shop.problems)
 
     assert LOGGED_IN in namespace.kubectl(*logs)
     assert set(namespace.restarts().values()) == {0}
+    assert order(namespace.pod("other")) == []
     assert order(namespace.pod("hook")) == in_hook
 
 
