@@ -10,7 +10,7 @@ from service_precheck.system.environment import command_name
 
 IN_EXTRA_CLI = ("completion", "graph", "lint", "why")
 _OVERVIEW = """\
-Log in to the servers in the environment variables, then start your application:
+Log in to the servers in your application's variables, then start it:
   precheck 'auto#login' -- my-app
 That waits three minutes at most. To wait as long as it takes:
   precheck 'auto#login#required' -- my-app
