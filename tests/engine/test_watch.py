@@ -224,6 +224,23 @@ def test_target_without_a_watch_is_confirmed(sim: Simulation) -> None:
     assert sim.run("w://a", "x://db", timeout=60).status == ExitStatus.TIMED_OUT
 
 
+def test_the_end_of_a_watch_is_not_a_success(sim: Simulation) -> None:
+    """The second success needs a probe after the usual pause."""
+    sim.reports("a", (0.0, UP))
+    sim.script("a", lambda elapsed: UP if elapsed < 2.0 else DELETED)
+    sim.forbidden_watches.add("a")
+    assert sim.run("w://a#successes=2#interval=5s", timeout=60).status == ExitStatus.TIMED_OUT
+
+
+def test_probes_notice_the_replacement_of_a_failed_job(sim: Simulation) -> None:
+    """In a group that can still become ready, the failure does not end the probes."""
+    sim.reports("job", (0.0, FINAL))
+    sim.script("job", lambda elapsed: FINAL if elapsed < 10.0 else COMPLETE)
+    sim.forbidden_watches.add("job")
+    sim.up("db", 1000.0)
+    assert sim.run("any(w://job, x://db)", timeout=60).status == ExitStatus.OPEN
+
+
 def test_timeout_of_a_watched_target(sim: Simulation) -> None:
     """When the timeout of a watched target passes, the target has failed."""
     sim.reports("a", (0.0, DOWN), (10.0, UP))

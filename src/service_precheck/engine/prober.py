@@ -23,7 +23,7 @@ from service_precheck.targets import schemes
 
 from . import schedule
 from .confirmation import Confirmation
-from .session import TOO_EARLY, AttemptOrder, ProbeSession
+from .session import CANNOT_WATCH, TOO_EARLY, AttemptOrder, ProbeSession
 from .tree import Activity, Leaf, Tree
 from .workers import News, Workers
 
@@ -225,6 +225,11 @@ class Prober:
             next_check = clock.monotonic() + CREDENTIAL_CHECK_SECONDS
             self.probe_at(leaf, min(leaf.pacing.refused_until, next_check))
             return None
+        if result is CANNOT_WATCH:
+            # The monitor, or a target that needs more successes, already has its next attempt.
+            if leaf.pacing.due == FOREVER:
+                self.probe_at(leaf, clock.monotonic())
+            return None
         if not isinstance(result, Verdict):
             result = self._explain_defect(leaf, result)
         self.confirmation.note(leaf)
@@ -299,7 +304,9 @@ class Prober:
             # Cancel an earlier plan, which would repeat the verdict.
             pacing.due = FOREVER
             return
-        if verdict.final or self._once:
+        # A new job can replace a failed one. Without its watch, only a probe would notice that.
+        may_be_replaced = not verdict.ready and leaf.plan.target.scheme.watch is not None
+        if self._once or (verdict.final and not may_be_replaced):
             return
         if not interval and _waits_for_port(leaf, verdict) and self._can_afford_polls(leaf):
             self._plan_polls(leaf, wait)

@@ -28,6 +28,8 @@ from .plan import LeafPlan
 # The result of an attempt that made no probe, for example because it is too early to retry a
 # refused login.
 TOO_EARLY = object()
+# The result of a watch that the server does not allow. It says nothing about the target.
+CANNOT_WATCH = object()
 # Do not repeat the last MAX_NOTES notes of a target in the log.
 MAX_NOTES = 64
 
@@ -117,7 +119,10 @@ class ProbeSession:
     def watch(
         self, order: AttemptOrder, report: Callable[[object], None], *, stops_at_final: bool
     ) -> object:
-        """Run a watch, and report each verdict but the last one. Return as `probe` does."""
+        """Run a watch, and report each verdict but the last one.
+
+        Return as `probe` does, or CANNOT_WATCH.
+        """
         target = self._plan.target
         may_stop = stops_at_final and self._plan.must_be_ready
 
@@ -129,10 +134,10 @@ class ProbeSession:
                     return verdict
                 report(verdict)
             self.can_watch = False
-            attempt.restart()
-            return target.scheme.probe(target, attempt)
+            return Verdict(Cause.CLOSED_EARLY, "the watch ended", inconclusive=True)
 
-        return self._attempt(order, report_all)
+        result = self._attempt(order, report_all)
+        return result if self.can_watch else CANNOT_WATCH
 
     def close(self) -> None:
         """Close the connection that the last attempt left open. Any thread may call this.
