@@ -35,7 +35,7 @@ def test_a_cached_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
     Until then, it names the command.
     """
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    with pytest.raises(pytest.skip.Exception, match=r"python -m tools\.servers base services"):
+    with pytest.raises(pytest.skip.Exception, match=r"python -m tools\.install base services"):
         need_cached("server")
     link("server", Path(sys.executable))
     assert Path(need_cached("server")).samefile(sys.executable)
