@@ -15,7 +15,7 @@ nav:
       - pytest: guides/pytest.md
   - How-to guides:
       - Find dependencies automatically: guides/auto.md
-      - Translate a wait script: guides/wait-scripts.md
+      - Replace a wait script: guides/wait-scripts.md
       - Wait for migrations: guides/migrations.md
       - Configure the init container: guides/pods.md
       - Authenticate with AWS IAM: guides/aws.md
