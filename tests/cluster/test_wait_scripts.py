@@ -177,9 +177,11 @@ def test_pods(line: Line, sides: Sides) -> None:
     sides.expect(NEITHER, line)
     become_ready(namespace, "web-2")
     sides.expect(BOTH, line)
-    # The permissions of the old programs are not enough for the gate.
+    # The permissions of the old programs are enough for the gate.
     with sides.theirs.gate(line.new.replace("web", "other")) as gate:
-        gate.wait_output("[forbidden]")
+        gate.wait_output("[too-few]")
+        become_ready(namespace, "other")
+        assert gate.wait(60).status == 0
 
 
 @for_lines("DEPENDENCY_SERVICE")
