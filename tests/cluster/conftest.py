@@ -23,6 +23,7 @@ import pytest
 
 import tools.cluster.services
 from harness.cluster.helpers import Cluster, Namespace, Object, exclusively, new, until
+from harness.cluster.workloads import RESTRICTED
 from tools.cluster import __main__ as run
 
 
@@ -73,6 +74,13 @@ def namespace(cluster: Cluster, request: pytest.FixtureRequest) -> Iterator[Name
     """Create a namespace for one test, and delete it after the test."""
     with Namespace(cluster, request.node.name) as made:
         yield made
+
+
+@pytest.fixture
+def restricted(namespace: Namespace) -> Namespace:
+    """Return a namespace that enforces Pod Security `restricted`."""
+    namespace.cluster.kubectl("label", "namespace", namespace.name, RESTRICTED)
+    return namespace
 
 
 @pytest.fixture(scope="module")

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from harness.cluster.helpers import DATABASE, ROOT, Namespace, new, until
+from harness.cluster.helpers import DATABASE, ROOT, Cluster, Namespace, new, until
 from harness.cluster.migrations.story import holding_lock
 from harness.cluster.migrations.versions import FIRST, SLOW, load_images
-from harness.cluster.workloads import BUSYBOX, LOGGED_IN, OURS, RESTRICTED, program
+from harness.cluster.workloads import BUSYBOX, LOGGED_IN, OURS, program
 from harness.process import CLI, run
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.usefixtures("services")]
@@ -19,12 +19,9 @@ CHART = ROOT / "examples/helm/shop"
 DEPLOYMENTS = ("catalogue", "frontend", "shop")
 
 
-@pytest.fixture
-def restricted(namespace: Namespace) -> Namespace:
-    """Return a namespace that enforces Pod Security `restricted`. The nodes have the images."""
-    load_images(namespace.cluster)
-    namespace.cluster.kubectl("label", "namespace", namespace.name, RESTRICTED)
-    return namespace
+@pytest.fixture(scope="module", autouse=True)
+def _shop_images(cluster: Cluster) -> None:
+    load_images(cluster)
 
 
 def release(namespace: Namespace, version: int) -> None:

@@ -19,7 +19,7 @@ from harness.cluster.helpers import (
     new,
     until,
 )
-from harness.cluster.workloads import BUSYBOX, OURS, RESTRICTED
+from harness.cluster.workloads import BUSYBOX, OURS
 from service_precheck.core.project import DEFAULT_IMAGE
 
 pytestmark = [pytest.mark.timeout(600)]
@@ -91,13 +91,6 @@ def cache() -> tuple[Object, Object]:
     return new("Service", "cache", spec=service), new(
         "Pod", "cache", metadata=metadata, spec=server
     )
-
-
-@pytest.fixture
-def restricted(namespace: Namespace) -> Namespace:
-    """Return a namespace that enforces Pod Security `restricted`."""
-    namespace.cluster.kubectl("label", "namespace", namespace.name, RESTRICTED)
-    return namespace
 
 
 @pytest.mark.parametrize("posture", ["restricted", "kube"])
