@@ -262,7 +262,7 @@ class Scheme(NamedTuple):
     probe: makes one attempt. It blocks until the attempt's deadline at most, and returns a verdict
         or raises NotReady.
     watch: replaces `probe` if the server reports changes. It yields a verdict for each change, and
-        raises NotReady if it must start again. If it ends, `probe` takes over for good. The
+        raises NotReady if it must start again. If it ends, all later attempts use `probe`. The
         deadline limits its requests, but not the waiting.
     check: yields an `InvalidInput` for each error in a target. The parser has already checked the
         value of each option. The shared options for TLS and credentials bring their own checks.
