@@ -19,8 +19,8 @@ from pathlib import Path
 
 from harness.protocols.postgresql.server import PostgreSQL
 from harness.protocols.redis.server import Redis
+from service_precheck.auto.found_targets import discover
 from service_precheck.targets.auto import merged
-from service_precheck.targets.building.auto_targets import discover
 from service_precheck.targets.groups import leaves
 
 LABELS = Path(__file__).with_name("auto_labels.jsonl")

@@ -15,8 +15,7 @@ from typing import Any
 
 from service_precheck.core.errors import UsageError
 from service_precheck.core.text import percent_decoded
-from service_precheck.engine.plan import expanded
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import expanded, parse_all
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 

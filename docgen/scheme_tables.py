@@ -21,8 +21,8 @@ from harness.facts import facts_of
 from service_precheck.connections.kinds import ALIASES
 from service_precheck.core import remedies
 from service_precheck.core.runtime import Runtime
-from service_precheck.probe_steps.migrations.needs import MIGRATION_OPTIONS
-from service_precheck.probe_steps.migrations.tools import TOOLS
+from service_precheck.migrations.needs import MIGRATION_OPTIONS
+from service_precheck.migrations.tools import TOOLS
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import GROUP_OPTIONS
 from service_precheck.targets.options import security

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import Protocol
 
+from service_precheck import reading
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import Secrets
 from service_precheck.core.verdict import Verdict
-from service_precheck.engine import login_fallback
-from service_precheck.engine.plan import expanded
+from service_precheck.engine import session
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.mysql.abandoned import abandoned_logins
+from service_precheck.reading import expanded
 from service_precheck.system import clock
-from service_precheck.targets import grammar
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
@@ -26,7 +26,7 @@ class Ask(Protocol):
 def probe(text: str, names: Shared, timeout: float = 5.0) -> Verdict:
     """Make one attempt on a target and return the verdict, even if the probe raises it as an
     exception."""
-    leaf = grammar.parse(text)
+    leaf = reading.parse(text)
     assert isinstance(leaf, Target)
     return verdict_on(leaf, Attempt(clock.monotonic() + timeout, names))
 
@@ -37,7 +37,7 @@ def verdict_on(leaf: Target, attempt: Attempt) -> Verdict:
     attempt.sends_credentials = leaf.has_credentials
     try:
         with Secrets(leaf.secrets, str(leaf)):
-            return login_fallback.probe(leaf, attempt)
+            return session.probe(leaf, attempt)
     except NotReady as error:
         return error.verdict
     finally:
@@ -47,7 +47,7 @@ def verdict_on(leaf: Target, attempt: Attempt) -> Verdict:
 
 def built(text: str, variables: dict[str, str]) -> Node:
     """Return the only target or group that a text, such as `auto`, means with some variables."""
-    (node,) = expanded(grammar.parse_all([(text, "")], variables), variables).members
+    (node,) = expanded(reading.parse_all([(text, "")], variables), variables).members
     return node
 
 

@@ -11,8 +11,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from service_precheck.reading import parse
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
 
 FOLDER = Path(__file__).parent / "protocols"

@@ -48,10 +48,11 @@ from unittest import mock
 from harness.facts import MutatedReply, facts_of, folder_of
 from harness.sockets import Behaviour, Connection, Server
 from harness.tls import TLS, Authority, Certificate
+from service_precheck import reading
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from service_precheck.targets import grammar, schemes
+from service_precheck.targets import schemes
 from service_precheck.targets.options.security import TLS as TLS_FIRST
 from service_precheck.targets.target import Scheme, Target
 
@@ -340,7 +341,7 @@ def record(name: str, text: str, host: str, port: int, token: str = "") -> Recor
             daemon=True,
         ).start()
         port_here = listening.getsockname()[1]
-        leaf = grammar.parse(at(text, f"127.0.0.1:{port_here}", authority, token))
+        leaf = reading.parse(at(text, f"127.0.0.1:{port_here}", authority, token))
         assert isinstance(leaf, Target)
         try:
             verdict = leaf.scheme.probe(leaf, Attempt(clock.monotonic() + 10, Shared()))

@@ -41,7 +41,7 @@ FOLDERS = {
 ALWAYS_IN_CI = (
     *("protocols/postgresql/real", "protocols/mysql/real", "protocols/redis/real"),
     *("protocols/real/test_rogue_servers.py", "protocols/real/test_common_names.py"),
-    *("protocols/real/test_absence.py", "probe_steps/real", "aws/real/test_databases.py"),
+    *("protocols/real/test_absence.py", "migrations/real", "aws/real/test_databases.py"),
     *("monitor/real/test_databases.py", "cluster/test_policy.py"),
 )
 _MODULE_MARK = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.(slow|system)\b", re.MULTILINE)

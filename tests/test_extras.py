@@ -14,8 +14,8 @@ from service_precheck.cli.gate import understand
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.kubernetes.locate import locate
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.reading import parse_all
 from service_precheck.system import extras
-from service_precheck.targets.grammar import parse_all
 
 
 @pytest.fixture

@@ -70,7 +70,7 @@ def test_auto_with_postgresql_and_redis(authority: Authority) -> None:
     assert "service_precheck.protocols.redis.probe" in modules
     assert not modules & {"dataclasses", "pathlib"}
     unused = ("alembic", "check", "folders", "tables")
-    assert not modules & {f"service_precheck.probe_steps.migrations.{name}" for name in unused}
+    assert not modules & {f"service_precheck.migrations.{name}" for name in unused}
 
 
 def test_a_port_compiles_no_annotations() -> None:
@@ -79,7 +79,7 @@ def test_a_port_compiles_no_annotations() -> None:
         "import sys, typing; typing.ForwardRef.__init__ = None\n"
         "import service_precheck.cli.gate, service_precheck.protocols.tcp"
     )
-    assert "service_precheck.targets.grammar" in loaded("-c", script, command=[sys.executable])
+    assert "service_precheck.reading" in loaded("-c", script, command=[sys.executable])
 
 
 def test_tls(authority: Authority) -> None:

@@ -299,9 +299,9 @@ def test_ci_repeats_failed_tests_alone(
 
 
 def test_the_packages() -> None:
-    """The root has at most five modules, and a package's `__init__.py` has only a docstring."""
+    """The root has at most six modules, and a package's `__init__.py` has only a docstring."""
     package = ROOT / "src/service_precheck"
-    assert len(list(package.glob("*.py"))) <= 5
+    assert len(list(package.glob("*.py"))) <= 6
     for file in package.glob("*/**/__init__.py"):
         module = ast.parse(file.read_text())
         assert ast.get_docstring(module), file

@@ -20,7 +20,7 @@ from service_precheck.core.secrets import Secrets, forget_secrets, keep_secret, 
 from service_precheck.engine.plan import LeafPlan, Value
 from service_precheck.engine.session import ProbeSession
 from service_precheck.net.attempt import Shared
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 from service_precheck.targets.target import Target
 
 SECRETS = ["p@ss w/rd", 'qu"ote\\back', "Zq7<&>'it", "grüße-an-alle", "100%+/=sure", "plain42"]

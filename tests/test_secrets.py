@@ -32,8 +32,8 @@ from service_precheck.core.secrets import Secrets
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.connect import connect
 from service_precheck.net.tls_settings import TlsSettings
+from service_precheck.reading import parse
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.options.security import PASSWORD_OPTIONS
 from service_precheck.targets.target import AnyOption, Form, Scheme
 from service_precheck.targets.values import VARIABLE

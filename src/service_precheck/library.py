@@ -18,13 +18,12 @@ from contextlib import closing, contextmanager
 from service_precheck.core.errors import InvalidInput, Masked, PrecheckError, UsageError, invalid
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Gate
-from service_precheck.engine.plan import expanded
 from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import ExitStatus, GateSettings, Outcome, State, warnings
 from service_precheck.engine.workers import Workers
+from service_precheck.reading import expanded, parse_all
 from service_precheck.report.words import reason, reasons, sentence
 from service_precheck.system import cleanup, forks, prefork, threads
-from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Group, leaves, settings_used
 
 __all__ = [

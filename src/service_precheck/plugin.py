@@ -29,7 +29,7 @@ from service_precheck.core.secrets import Password, keep_secret, printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.stream import Stream
-from service_precheck.probe_steps.connections import connect
+from service_precheck.probing.connections import connect
 from service_precheck.targets.options.credentials import password
 from service_precheck.targets.options.security import (
     CREDENTIAL_OPTIONS,

@@ -4,9 +4,8 @@ import pytest
 
 from harness.aws import STATIC
 from harness.process import run
-from service_precheck import UsageError, check
+from service_precheck import UsageError, check, reading
 from service_precheck.system import extras
-from service_precheck.targets import grammar
 from service_precheck.targets.options.security import INSECURE, wants_tls
 from service_precheck.targets.target import Target
 
@@ -34,7 +33,7 @@ SERVERS = ("s3s://127.0.0.1:1", "postgresql://app@127.0.0.1:1", "mysql://app@127
 def test_contradictions(target: str, advice: str) -> None:
     """A setting that would expose or replace the token is an error."""
     with pytest.raises(UsageError, match=advice):
-        grammar.parse(f"{target}#aws-iam")
+        reading.parse(f"{target}#aws-iam")
 
 
 @pytest.mark.parametrize(
@@ -49,7 +48,7 @@ def test_contradictions(target: str, advice: str) -> None:
 @pytest.mark.parametrize("flag", ["#aws-iam", "#aws-iam=true"])
 def test_verification_is_implied(url: str, flag: str) -> None:
     """The gate verifies the certificate even if the application's driver does not."""
-    target = grammar.parse(url + flag)
+    target = reading.parse(url + flag)
     assert isinstance(target, Target)
     assert wants_tls(target)
     assert not target[INSECURE]

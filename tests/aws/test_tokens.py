@@ -11,11 +11,11 @@ from botocore.session import Session
 
 from harness.attempts import Ask
 from harness.aws import SESSION, STATIC, use
+from service_precheck import reading
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.aws import sigv4
-from service_precheck.probe_steps import aws
+from service_precheck.probing import aws
 from service_precheck.system import clock
-from service_precheck.targets import grammar
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
@@ -47,7 +47,7 @@ def test_token(
 ) -> None:
     """The token has the same address, parameters and signature as botocore's."""
     use(monkeypatch, STATIC | {"AWS_REGION": "sa-east-1", "AWS_SESSION_TOKEN": session})
-    ours = dict(parse_qsl(token_of(grammar.parse(f"{target}#aws-iam"))))
+    ours = dict(parse_qsl(token_of(reading.parse(f"{target}#aws-iam"))))
     prepare = SigV4QueryAuth._modify_request_before_signing
 
     def at_the_same_time(signer: SigV4QueryAuth, request: AWSRequest) -> None:
@@ -62,7 +62,7 @@ def test_token(
 def test_a_token_for_each_host_and_time(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each host of a URL has its own token, and a later attempt has a newer one."""
     use(monkeypatch, STATIC)
-    group = grammar.parse(f"postgresql://app@{RDS},{CHINA}:5433/shop#aws-iam")
+    group = reading.parse(f"postgresql://app@{RDS},{CHINA}:5433/shop#aws-iam")
     assert isinstance(group, Group)
     addresses = [token_of(member).partition("/")[0] for member in group.members]
     assert addresses == [f"{RDS}:5432", f"{CHINA}:5433"]

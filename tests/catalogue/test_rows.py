@@ -14,8 +14,8 @@ from service_precheck.catalogue.lookup import default_port
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.cli import graph, lint
+from service_precheck.reading import parse
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse
 
 PROBED = [row for row in SERVICES if row.probe]
 BACKING_SERVICES = [row for row in SERVICES if row.category.is_backing_service]

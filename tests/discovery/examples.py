@@ -1,7 +1,6 @@
 """An application's settings as one line of text, and the targets that the gate builds from them."""
 
-from service_precheck.engine.plan import expanded
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import expanded, parse_all
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import ON_TIMEOUT, TIMEOUT, Target
 

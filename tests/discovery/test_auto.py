@@ -18,9 +18,9 @@ from harness.process import call, run
 from harness.sockets import Behaviour, Connection, Server, answer, close, hang, reset, say
 from harness.tls import TLS, Authority
 from service_precheck import Monitor, WaitTimeout, check, wait, wait_async
+from service_precheck.auto import found_targets
 from service_precheck.cli import gate
 from service_precheck.library import look, parsed
-from service_precheck.targets.building import auto_targets
 from service_precheck.targets.target import TIMEOUT
 from tests.monitor.running import until
 from tests.protocols.mysql.scripted import error
@@ -139,7 +139,7 @@ def test_a_guess_never_fails_a_start(dead: dict[str, str]) -> None:
 @pytest.mark.usefixtures("dead")
 def test_an_overall_timeout_replaces_the_default(monkeypatch: pytest.MonkeyPatch) -> None:
     """The wait fails, although `auto` alone would have given up long before."""
-    monkeypatch.setattr(auto_targets, "CACHE_TIMEOUT_SECONDS", 0.01)
+    monkeypatch.setattr(found_targets, "CACHE_TIMEOUT_SECONDS", 0.01)
     assert wait("auto").started_without
     with pytest.raises(WaitTimeout):
         wait("auto", timeout=0.3)

@@ -2,10 +2,10 @@
 
 import pytest
 
-from service_precheck.discovery.formats import MAX_VALUES, settings_in
-from service_precheck.discovery.values import Skip
+from service_precheck.auto.found_targets import discover
+from service_precheck.discovery.files import MAX_VALUES, settings_in
+from service_precheck.discovery.servers.addresses import Skip
 from service_precheck.targets.auto import merged
-from service_precheck.targets.building.auto_targets import discover
 
 FILES = {
     "a.yaml": "database:\n  # host: old\n  host: db\n  port: 3306\nserver: {port: 80}",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.discovery.keys import Meaning, key_named
+from service_precheck.discovery.settings.names import Meaning, key_named
 
 
 @pytest.mark.parametrize(

@@ -13,8 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import UsageError
-from service_precheck.engine.plan import expanded
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import expanded, parse_all
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.options.security import CA, INSECURE, VERIFY_CA, wants_tls
 from service_precheck.targets.target import Target

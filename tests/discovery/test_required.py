@@ -12,7 +12,7 @@ from harness.process import call
 from service_precheck import Monitor, UsageError, wait
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
-from service_precheck.engine import login_fallback
+from service_precheck.engine import session
 from service_precheck.engine.gate import RESTART_SECONDS
 from service_precheck.engine.state import ExitStatus, Outcome
 from service_precheck.targets.groups import Group, GroupKind, leaves
@@ -29,7 +29,7 @@ SERVERS = [PG, f"DB_HOST=db | {LOGIN}", "REDIS_URL=redis://:pw@cache"]
 def outcome(settings: str, target: str, verdict: Verdict, **options: object) -> Outcome:
     """Return how a gate ends in simulated time, if each probe returns the same verdict."""
     members = nodes(settings, target)
-    with Simulation() as sim, patch.object(login_fallback, "probe", return_value=verdict):
+    with Simulation() as sim, patch.object(session, "probe", return_value=verdict):
         sim.reason_to_open = lambda: "the end" if sim.now - sim.begun >= END else ""
         return sim.run_tree(Group(GroupKind.ALL, len(members), members), **options)
 

@@ -4,10 +4,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.discovery.search import MAX_TARGETS
+from service_precheck.auto.found_targets import Discovery, discover
+from service_precheck.discovery.servers.search import MAX_TARGETS
+from service_precheck.reading import parse
 from service_precheck.targets import auto
-from service_precheck.targets.building.auto_targets import Discovery, discover
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import Group, leaves, may_start_without
 from service_precheck.targets.target import TIMEOUT
 

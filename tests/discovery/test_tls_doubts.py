@@ -5,7 +5,7 @@ import re
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.discovery.tls_doubts import MAX_COMPARED_SETTINGS
+from service_precheck.discovery.tls_doubts.rules import MAX_COMPARED_SETTINGS
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.options.security import wants_tls
 from service_precheck.targets.target import Target

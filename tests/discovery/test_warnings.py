@@ -14,9 +14,8 @@ from harness.fixtures import Enter
 from harness.process import call, run
 from harness.sockets import Server, answer, close, hang, say
 from service_precheck import Monitor, wait
-from service_precheck.engine.plan import expanded
+from service_precheck.reading import expanded, parse_all
 from service_precheck.stack.model.containers import gate_log
-from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import leaves
 from tests.discovery.examples import PG, doubt_in, nodes, variables
 from tests.monitor.running import until

@@ -11,9 +11,10 @@ import yaml
 
 from docgen import scheme_tables
 from harness.guides import DOCS
+from service_precheck import reading
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError, suggestion
-from service_precheck.targets import grammar, schemes
+from service_precheck.targets import schemes
 from service_precheck.targets.target import COMMON
 
 TARGETS = DOCS / "reference/targets.md"
@@ -57,7 +58,7 @@ def in_sentences(text: str) -> list[str]:
 
 def parse(target: str) -> None:
     """Raise UsageError if a target is invalid, even with the variables that the pages use."""
-    grammar.parse_all([(target, "")], VARIABLES, probed=False)
+    reading.parse_all([(target, "")], VARIABLES, probed=False)
 
 
 @page_by_page
@@ -130,12 +131,12 @@ def test_suggestions_are_on_their_page() -> None:
     rows = re.findall(r"^\| [\w ]+ \| `([^`]+)` \|", text, re.MULTILINE)
     assert rows
     for target in rows:
-        grammar.parse(target)
+        reading.parse(target)
         host = re.split("[:/]+", target.rpartition("://")[2])[0]
         assert host not in schemes.BUILT_IN, (
             f"{host} has a scheme now; see step 6 in contributing/protocols.md"
         )
         with pytest.raises(UsageError) as caught:
-            grammar.parse(f"{host}://{host}")
+            reading.parse(f"{host}://{host}")
         (error,) = caught.value.errors
         assert re.split(r" to check only| \(this", error.correction)[0] == suggestion(target)

@@ -178,7 +178,7 @@ SHARED = {
     *("core/", "net/dns", "net/mesh.py", "net/tls.py"),
     *("net/attempt.py", "net/connect.py", "net/sockets.py", "net/stream.py"),
     *("targets/target.py", "targets/options/security.py", "targets/values.py"),
-    "probe_steps/connections.py",
+    "probing/connections.py",
 }
 
 

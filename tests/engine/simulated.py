@@ -28,9 +28,9 @@ from service_precheck.engine import gate, prober
 from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import GateSettings, Outcome, State
 from service_precheck.engine.workers import News, Workers
+from service_precheck.reading import parse_all
 from service_precheck.system import clock
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Group
 from service_precheck.targets.options.security import ON_AUTH_REFUSED, PASSWORD_ENV
 from service_precheck.targets.target import Form, Option, Scheme, Target

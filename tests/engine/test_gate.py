@@ -20,7 +20,7 @@ from service_precheck.engine.schedule import ceiling
 from service_precheck.engine.session import credentials_version
 from service_precheck.engine.state import ExitStatus
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import NOBODY, Target
 from tests.engine.simulated import DOWN, UP, Simulation

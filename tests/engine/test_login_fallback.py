@@ -16,9 +16,9 @@ from service_precheck.integrations.django.writes import noticing_writes
 from service_precheck.monitor import status_page
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.reading import parse
 from service_precheck.report import results
 from service_precheck.system import clock
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
 
 CLEAR_TEXT = b"R\0\0\0\x08\0\0\0\x03"

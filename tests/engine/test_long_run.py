@@ -30,7 +30,7 @@ from service_precheck.engine import prober, schedule, workers
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.state import GateSettings
 from service_precheck.report.plain import Plain
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 
 class Report(Plain):
     limits = [5_000, 25_000]

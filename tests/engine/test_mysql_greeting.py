@@ -16,7 +16,7 @@ from harness.process import run
 from harness.sockets import Server, say
 from service_precheck.monitor.health import Health
 from service_precheck.monitor.watcher import Watcher
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 
 pytestmark = pytest.mark.slow
 

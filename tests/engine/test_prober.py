@@ -11,7 +11,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.prober import FOREVER, Prober
 from service_precheck.engine.tree import Tree
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 from tests.engine.simulated import DOWN, UP, Simulation
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ import pytest
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.engine import login_fallback
+from service_precheck.engine import session
 from service_precheck.net.attempt import Attempt
 from service_precheck.report import words
 from service_precheck.stack.model.containers.gate_log import read_termination_log
@@ -32,7 +32,7 @@ def record(script: Script, target: str = "auto#login") -> Record:
     def probe(leaf: Target, _attempt: Attempt) -> Verdict:
         return script(leaf.port or 0, sim.now - sim.begun)
 
-    with Simulation() as sim, patch.object(login_fallback, "probe", probe):
+    with Simulation() as sim, patch.object(session, "probe", probe):
         sim.run_tree(Group(GroupKind.ALL, 1, members), timeout=60)
     return sim.record
 

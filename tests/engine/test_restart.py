@@ -10,8 +10,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import RESTART_SECONDS
 from service_precheck.engine.state import ExitStatus, Outcome
+from service_precheck.reading import parse_all
 from service_precheck.report import words
-from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import leaves
 from tests.engine.simulated import DOWN, UP, Simulation
 

@@ -21,6 +21,7 @@ from harness.mutation import mutate
 from harness.process import DEFECT
 from harness.recording import all_recordings, at
 from harness.tls import Authority
+from service_precheck import reading
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
@@ -34,7 +35,7 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.json_rules import JsonRule, shown
 from service_precheck.net.tls import TlsClient
 from service_precheck.stack.shell.suggestions import suggest
-from service_precheck.targets import grammar, schemes
+from service_precheck.targets import schemes
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import read_duration, write_duration
@@ -80,7 +81,7 @@ def _probe(text: str, place: str, script: bytes) -> Verdict:
     """Make an attempt on a target, whose server is at `place`."""
     discovery._found.clear()
     discovery._missing.clear()
-    target = grammar.parse(_text_at(text, place))
+    target = reading.parse(_text_at(text, place))
     assert isinstance(target, Target)
     verdict = ask_in_memory(target, script, _authority())
     check(
@@ -131,11 +132,11 @@ def _probes() -> Iterable[Harness]:
 def _targets(raw: bytes) -> str:
     """Read a target. If it is valid, its spelling must lead to the same target."""
     try:
-        node = grammar.parse(raw.decode("utf-8", "surrogateescape"))
+        node = reading.parse(raw.decode("utf-8", "surrogateescape"))
     except UsageError as error:
         return str(error)
     try:
-        assert grammar.parse(node.spelled()) == node
+        assert reading.parse(node.spelled()) == node
     except UsageError:
         # The spelling adds the port, and the parser rejects `db:5432/a@b` as a possible login.
         if not any("@" in leaf.path + leaf.query for leaf in leaves(node)):
@@ -210,7 +211,7 @@ def _look_up(script: bytes) -> None:
         search = "shop.svc.cluster.local svc.cluster.local cluster.local corp.example"
         resolv.write_text(f"nameserver 10.96.0.10\nsearch {search}\noptions ndots:5\n")
     names = Shared(Resolver(Files(str(resolv), "/dev/null")))
-    target = grammar.parse("dns://db.dev#min=2#expect=fd00::1")
+    target = reading.parse("dns://db.dev#min=2#expect=fd00::1")
     assert isinstance(target, Target)
     check(ask_in_memory(target, script, _authority(), names), ())
 

@@ -11,31 +11,31 @@ import tempfile
 from pathlib import Path
 from unittest import mock
 
+from service_precheck import reading
 from service_precheck.arguments import (
     ANNOTATIONS_OPTION,
     GATE,
     WAIT_FOR,
     read_gate_arguments,
 )
+from service_precheck.auto.found_targets import discover
 from service_precheck.catalogue.lookup import BACKING_SERVICES
 from service_precheck.cli import graph, lint
 from service_precheck.cli.annotations import TARGETS_FILE, unparsed_targets
 from service_precheck.cli.sources import read_request
 from service_precheck.core.errors import NotReady, UsageError
-from service_precheck.discovery.formats import settings_in
-from service_precheck.discovery.values import Skip
+from service_precheck.discovery.files import settings_in
+from service_precheck.discovery.servers.addresses import Skip
+from service_precheck.migrations.check import check_migrations
+from service_precheck.migrations.tools import BY_NAME
 from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.probe_steps.migrations.check import check_migrations
-from service_precheck.probe_steps.migrations.tools import BY_NAME
 from service_precheck.report.words import opened_unchecked
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.needs.waits import waits
 from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.targets import grammar
 from service_precheck.targets.auto import LOGIN, merged
-from service_precheck.targets.building.auto_targets import discover
 from service_precheck.targets.groups import leaves, may_start_without
 from service_precheck.targets.target import Target
 from tests.fuzz.trees import files_in, unpacked
@@ -164,7 +164,7 @@ def migrations(tree: bytes) -> str:
             option = f"migration-dir={folder}" if tool.files else f"migration={tool.example_id}"
             if tool.history is None:
                 option += "#on-unknown-revision=wait"
-            target = grammar.parse(f"postgresql://app@db/shop#migration-tool={name}#{option}")
+            target = reading.parse(f"postgresql://app@db/shop#migration-tool={name}#{option}")
             assert isinstance(target, Target)
             session = mock.Mock(peer="db", missing_table_hint="")
             session.list_columns.return_value = [

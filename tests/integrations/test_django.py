@@ -128,9 +128,9 @@ def test_a_timeout_replaces_those_of_auto(tmp_path: Path) -> None:
         "settings.py",
         """
 import os
-from service_precheck.targets.building import auto_targets
+from service_precheck.auto import found_targets
 os.environ["REDIS_HOST"] = "127.0.0.1:1"
-auto_targets.CACHE_TIMEOUT_SECONDS = 0.01
+found_targets.CACHE_TIMEOUT_SECONDS = 0.01
 """,
     )
     assert project.manage("precheck").status == 0

@@ -332,8 +332,8 @@ def test_auto_fails_after_the_timeout(run: Run, monkeypatch: pytest.MonkeyPatch)
     """The plugin's timeout replaces those of `auto`, so no test runs without its server."""
     monkeypatch.setenv("REDIS_HOST", "127.0.0.1:1")
     impatient = (
-        "from service_precheck.targets.building import auto_targets\n"
-        "auto_targets.CACHE_TIMEOUT_SECONDS = 0.01"
+        "from service_precheck.auto import found_targets\n"
+        "found_targets.CACHE_TIMEOUT_SECONDS = 0.01"
     )
     done = run(impatient + MANY.format(marker='"auto", timeout=0.5'))
     assert "1 passed, 6 errors" in done.stdout

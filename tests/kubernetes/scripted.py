@@ -19,8 +19,8 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import discovery, exec_credentials
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.kube import probe
+from service_precheck.reading import parse
 from service_precheck.system import clock
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
 from tests.kubernetes.objects import Object
 

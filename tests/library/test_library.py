@@ -34,9 +34,9 @@ from service_precheck import (
 )
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
+from service_precheck.reading import parse
 from service_precheck.system import threads
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Form, Scheme
 from tests.library.scripts import run_python
 

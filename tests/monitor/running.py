@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Self
 
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.watcher import Watcher
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 
 if TYPE_CHECKING:
     from service_precheck.targets.groups import Group

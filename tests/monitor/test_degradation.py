@@ -15,7 +15,7 @@ from service_precheck.monitor import timeline, watcher
 from service_precheck.monitor.calls import CallLimits, Result, Tally
 from service_precheck.monitor.health import Dependency, Health
 from service_precheck.monitor.tracking import Recorder
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 from tests.engine.simulated import DOWN, UP, Simulation
 
 OK, FAILED, IGNORED = Result.OK, Result.FAILED, Result.IGNORED

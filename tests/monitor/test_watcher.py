@@ -23,9 +23,9 @@ from service_precheck.monitor import watcher
 from service_precheck.monitor.changes import Listener
 from service_precheck.monitor.health import Condition, Dependency, Health, Status
 from service_precheck.monitor.watcher import Watcher
+from service_precheck.reading import parse_all
 from service_precheck.system import threads
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.target import Form, Scheme
 from tests.engine.simulated import DOWN as REFUSED
 from tests.engine.simulated import UP as ACCEPTED

@@ -18,7 +18,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 
 from harness.attempts import Ask
 from harness.process import need
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 from tools.servers import maven

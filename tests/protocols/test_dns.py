@@ -9,12 +9,12 @@ import pytest
 from harness.errors import reports
 from harness.fixtures import Enter
 from harness.names import Reply, ScriptedDNS
+from service_precheck import reading
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.system import clock
-from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.net.dns.simulated import Set
 
@@ -27,7 +27,7 @@ def probe(text: str, dns: ScriptedDNS, timeout: float = 5.0, hosts: Path | None 
     files = Set(*SEARCH, servers=(dns.address,))
     if hosts is not None:
         files.hosts_path = str(hosts)
-    leaf = grammar.parse(text)
+    leaf = reading.parse(text)
     assert isinstance(leaf, Target)
     try:
         attempt = Attempt(clock.monotonic() + timeout, Shared(Resolver(files)))
@@ -180,7 +180,7 @@ def test_server_replaces_the_system_servers(names: ScriptedDNS, enter: Enter) ->
 )
 def test_ways_to_write_a_server(text: str, canonical: str) -> None:
     """In `server`, the port is optional. An IPv6 address needs brackets only if a port follows."""
-    assert grammar.parse(f"dns://a#server={text}").spelled() == f"dns://a#server={canonical}"
+    assert reading.parse(f"dns://a#server={text}").spelled() == f"dns://a#server={canonical}"
 
 
 @pytest.mark.parametrize(
@@ -198,7 +198,7 @@ def test_ways_to_write_a_server(text: str, canonical: str) -> None:
 def test_an_invalid_server_is_an_error(text: str) -> None:
     """`server` must contain an IP address. If there is a port, it must be a valid number."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(f"dns://a#server={text}")
+        reading.parse(f"dns://a#server={text}")
     assert reports(caught.value, "is not a DNS server")
 
 
@@ -300,5 +300,5 @@ def test_expect_compares_addresses_not_their_spelling(names: ScriptedDNS, tmp_pa
 def test_expect_refuses_an_impossible_value(options: str, words: str) -> None:
     """A value that no record can have would make `not(...)` ready at once."""
     with pytest.raises(UsageError) as raised:
-        grammar.parse(f"dns://db.shop{options}")
+        reading.parse(f"dns://db.shop{options}")
     assert reports(raised.value, words)

@@ -14,9 +14,9 @@ import pytest
 
 from harness.attempts import Ask
 from harness.errors import reports
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
 from service_precheck.system import cleanup, signals, supervisor, threads
-from service_precheck.targets import grammar
 from tests.protocols.commands import alive, command, python, shell, wait_until
 
 
@@ -194,7 +194,7 @@ def test_a_secret_variable_in_an_argument_is_masked(
     monkeypatch.setenv(name, value)
     target = command("/bin/echo", value)
     assert ask(target).seen.endswith(f": {shown}")
-    assert str(grammar.parse(target)) == command("/bin/echo", shown)
+    assert str(reading.parse(target)) == command("/bin/echo", shown)
 
 
 @pytest.mark.slow
@@ -449,7 +449,7 @@ def test_commands_leave_nothing_behind(ask: Ask) -> None:
 def test_invalid_options_are_errors(text: str, error: str) -> None:
     """The gate reports invalid options before it starts the command."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, error)
 
 

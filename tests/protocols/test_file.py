@@ -13,9 +13,9 @@ from harness.attempts import Ask
 from harness.errors import reports
 from harness.process import GATE, need_root, run
 from harness.sockets import Server, say
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
-from service_precheck.targets import grammar
 
 
 def test_any_existing_path_is_ready(tmp_path: Path, ask: Ask) -> None:
@@ -254,7 +254,7 @@ def test_contains_closes_the_file(tmp_path: Path, ask: Ask) -> None:
 def test_invalid_options_are_errors(text: str, error: str) -> None:
     """The gate reports invalid options before it looks at the file."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, error)
 
 
@@ -300,7 +300,7 @@ def test_writable_leaves_no_trace(tmp_path: Path, ask: Ask) -> None:
 def test_writable_in_a_contradiction(target: str) -> None:
     """A target that could prove nothing is an error."""
     with pytest.raises(UsageError, match="#writable"):
-        grammar.parse(target)
+        reading.parse(target)
 
 
 @pytest.mark.system

@@ -17,8 +17,8 @@ from harness.recording import all_recordings
 from harness.sockets import Connection, Server
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
+from service_precheck.reading import parse
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import Group
 from tests.net.dns.simulated import Set
 

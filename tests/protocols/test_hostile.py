@@ -26,8 +26,8 @@ from harness.tls import TLS, Authority
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
+from service_precheck.reading import parse
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Scheme, Target
 from service_precheck.targets.values import LINE
 

@@ -9,7 +9,7 @@ from harness.memory import ask_in_memory, script_of
 from harness.recording import Recording, all_recordings, at, replay, steady_random
 from harness.sockets import Server
 from harness.tls import TLS, Authority
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 from service_precheck.targets.groups import leaves
 
 RECORDINGS = {recording.name: recording for recording in all_recordings()}

@@ -14,7 +14,8 @@ from harness.process import run
 from harness.recording import Recording, all_recordings, play, steady_random
 from harness.tinyproxy import Tinyproxy
 from harness.tls import TLS, Authority
-from service_precheck.targets import grammar, schemes
+from service_precheck import reading
+from service_precheck.targets import schemes
 from service_precheck.targets.options import proxies
 from tests.protocols.absence import is_gone
 
@@ -79,7 +80,7 @@ def test_login_in_variable(web: ScriptedHTTP, ask: Ask, monkeypatch: pytest.Monk
     assert "denied: ***" in ask("http://x.example#proxy=env").seen
     login = base64.b64encode(b"me:c4nary@v4lue").decode()
     assert web.requests[0].header("Proxy-Authorization") == f"Basic {login}"
-    assert str(grammar.parse("http://x.example#proxy=env")).endswith("#proxy=env")
+    assert str(reading.parse("http://x.example#proxy=env")).endswith("#proxy=env")
 
 
 def test_redirects(

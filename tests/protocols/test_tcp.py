@@ -33,6 +33,7 @@ from harness.sockets import (
     say,
     trickle,
 )
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.verdict import Verdict
@@ -40,7 +41,6 @@ from service_precheck.net import connect
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.system import clock
-from service_precheck.targets import grammar
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 from tests.net.dns.simulated import Clock, Set
@@ -173,7 +173,7 @@ def test_a_target_that_closes_connections_is_watched_for_longer() -> None:
         for options in ("#settle=30s", ""):
             attempt = Attempt(clock.monotonic() + 30, Shared())
             attempt.lifetime = lifetime
-            leaf = grammar.parse(f"{server.address}{options}")
+            leaf = reading.parse(f"{server.address}{options}")
             assert isinstance(leaf, Target)
             assert verdict_on(leaf, attempt).cause == "closed-early"
             lifetime = attempt.lifetime
@@ -299,7 +299,7 @@ def test_binary_requests_and_replies(ask: Ask) -> None:
         assert mismatch.cause == "unexpected-body"
     for text in ("a:1#expect=\\x8", "a:1#expect=\\xgg", "a:1#expect=\\q", "a:1#expect=a\\"):
         with pytest.raises(UsageError, match="is not a valid escape"):
-            grammar.parse(text)
+            reading.parse(text)
 
 
 @pytest.mark.parametrize("value", ["Zq7xK\\tv3Tp", "Zq7xK\\\\v3Tp", "Zq7xK\\v3Tp", "Zq7xK\\"])
@@ -310,7 +310,7 @@ def test_a_variable_contains_no_escapes(value: str, form: str, ask: Ask) -> None
     with Server(echo) as server:
         for options in (f"#send=$(X)\\n#expect={exact}\\n", f"#send={exact}\\n#expect=$(X)\\n"):
             text = form.format(server.address + options)
-            *_, target = leaves(grammar.parse_all([(text, "")], {"X": value}))
+            *_, target = leaves(reading.parse_all([(text, "")], {"X": value}))
             assert ask(target.spelled(), timeout=2).ready
 
 
@@ -320,7 +320,7 @@ def test_an_invalid_escape_is_an_error() -> None:
     The text may be a password.
     """
     with pytest.raises(UsageError) as raised:
-        grammar.parse("a:1#send=s3cr3t\\x")
+        reading.parse("a:1#send=s3cr3t\\x")
     assert "s3cr3t" not in str(raised.value)
 
 
@@ -332,7 +332,7 @@ def test_sent_text_is_never_shown(ask: Ask) -> None:
     """
     with Server(echo) as server:
         text = f"{server.address}#send=AUTH s3cr3t-c4n4ry\\r\\n#expect=+OK"
-        assert "c4n4ry" not in str(grammar.parse(text))
+        assert "c4n4ry" not in str(reading.parse(text))
         verdict = ask(text, timeout=0.3)
         assert verdict.cause == "unexpected-body"
         assert "c4n4ry" not in verdict.seen
@@ -527,7 +527,7 @@ def attempts(*servers: ScriptedDNS, timeout: float = 5.0) -> Callable[[str], Ver
     shared = Shared(Resolver(Set(servers=tuple(server.address for server in servers))))
 
     def make(text: str) -> Verdict:
-        target = grammar.parse(text)
+        target = reading.parse(text)
         assert isinstance(target, Target)
         attempt = Attempt(clock.monotonic() + timeout, shared)
         attempt.reuses_addresses = True

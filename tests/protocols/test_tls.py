@@ -33,8 +33,8 @@ from harness.sockets import (
 )
 from harness.tls import TLS, Authority
 from harness.webservers import Nginx
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
-from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 
 TLS_1_2 = ssl.TLSVersion.TLSv1_2
@@ -488,13 +488,13 @@ def test_nginx(enter: Enter, authority: Authority, ask: Ask) -> None:
 def test_invalid_options_are_errors(options: str, error: str) -> None:
     """The gate reports invalid options before it connects."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(f"tls://localhost:1{options}")
+        reading.parse(f"tls://localhost:1{options}")
     assert reports(caught.value, error)
 
 
 def test_the_default_port_is_443() -> None:
     """The default port is 443, as for https."""
-    leaf = grammar.parse("tls://example.org")
+    leaf = reading.parse("tls://example.org")
     assert isinstance(leaf, Target)
     assert leaf.port == 443
 

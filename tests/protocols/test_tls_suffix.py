@@ -3,7 +3,7 @@
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 
 
 @pytest.mark.parametrize("suffix", ["ssl", "TLS", "driver+ssl"])

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import InvalidInput, UsageError
+from service_precheck.reading import parse_all
 from service_precheck.targets import app_image
-from service_precheck.targets.grammar import parse_all
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="pods do not run on Windows")
 

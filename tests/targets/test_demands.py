@@ -4,7 +4,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.postgresql.options import SESSION_OPTIONS
-from service_precheck.targets.grammar import parse, parse_all
+from service_precheck.reading import parse, parse_all
 from service_precheck.targets.target import Target
 
 PG, MY = "postgresql://app@db/shop", "mysql://app@db/shop"

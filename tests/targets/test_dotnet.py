@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.grammar import parse, parse_all
+from service_precheck.reading import parse, parse_all
 from service_precheck.targets.groups import Node, leaves
 
 PG = "Host=db;Port=5432"

@@ -5,8 +5,8 @@ import pytest
 from service_precheck import check
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.http.options import CONTAINS
+from service_precheck.reading import parse, parse_all
 from service_precheck.system import extras
-from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.options.security import INSECURE, VERIFY_CA, wants_tls
 

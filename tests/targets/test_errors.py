@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.errors import UsageError
+from service_precheck.reading import parse, parse_all
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.masking import mask
 
 

@@ -7,7 +7,7 @@ import re
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 from service_precheck.targets.groups import leaves
 
 VALUES = {"DB_HOST": "db", "DB_PORT": "5432"}

@@ -7,13 +7,14 @@ import pytest
 
 from harness.attempts import Ask
 from harness.ports import free_port
+from service_precheck import reading
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.probe_steps import hosts
+from service_precheck.probing import hosts
 from service_precheck.system import clock
-from service_precheck.targets import grammar, schemes
+from service_precheck.targets import schemes
 from service_precheck.targets.target import Target
 
 SEVERAL = [
@@ -25,7 +26,7 @@ SEVERAL = [
 
 def three() -> tuple[Target, Attempt]:
     """Return a target with three hosts, and an attempt that has 900 s left."""
-    leaf = grammar.parse("etcd://a:1,b:2,c:3")
+    leaf = reading.parse("etcd://a:1,b:2,c:3")
     assert isinstance(leaf, Target)
     return leaf, Attempt(clock.monotonic() + 900, Shared())
 

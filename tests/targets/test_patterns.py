@@ -8,7 +8,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.postgresql.options import QUERY
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 from service_precheck.targets.groups import as_member, leaves
 from service_precheck.targets.target import quoted
 

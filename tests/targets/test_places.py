@@ -8,8 +8,8 @@ from service_precheck.connections.kinds import Format, kind_of
 from service_precheck.connections.text import Text
 from service_precheck.core.secrets import Password
 from service_precheck.targets.building.variables import Variables
-from service_precheck.targets.templates.phrases import read_address
-from service_precheck.targets.templates.template import Place
+from service_precheck.targets.syntax.phrases import read_address
+from service_precheck.targets.syntax.template import Place
 
 # The words in capitals are the fields.
 STRINGS = (

@@ -12,10 +12,10 @@ from harness.sockets import Server, hang
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.probe_steps import connections
+from service_precheck.probing import connections
+from service_precheck.reading import parse
 from service_precheck.system import clock
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.options import security
 from service_precheck.targets.target import AnyOption, Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT

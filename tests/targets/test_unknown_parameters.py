@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.grammar import parse, parse_all
+from service_precheck.reading import parse, parse_all
 from service_precheck.targets.groups import leaves
 
 NOTE = "the gate does not know ?magic=, and ignores it"

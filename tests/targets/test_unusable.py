@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 from service_precheck.targets.groups import Node, leaves, may_start_without
 
 START = "#timeout=2m#on-timeout=start"

@@ -9,10 +9,10 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from service_precheck.auto.found_targets import discover
 from service_precheck.core.errors import UsageError
+from service_precheck.reading import parse, parse_all
 from service_precheck.targets.auto import merged
-from service_precheck.targets.building.auto_targets import discover
-from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 

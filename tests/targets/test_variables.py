@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from service_precheck.core.errors import UsageError
 from service_precheck.core.secrets import Secrets, printable
 from service_precheck.protocols.exec import ARG
-from service_precheck.targets.grammar import lines, parse_all
+from service_precheck.reading import lines, parse_all
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.target import NAME, OPTIONAL, Target
 

@@ -6,9 +6,9 @@ import os
 from collections.abc import Mapping
 
 from service_precheck.arguments import FROM
+from service_precheck.auto.expand import discover_here
 from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
-from service_precheck.probe_steps.auto import discover_here
 from service_precheck.report.explanation import explained, explained_auto
 from service_precheck.targets.auto import merged
 from service_precheck.targets.groups import is_auto

@@ -24,8 +24,8 @@ from service_precheck.core.project import VERSION
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import counted, escaped
 from service_precheck.engine.gate import Gate
-from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import ExitStatus, GateSettings, Outcome
+from service_precheck.reading import TARGETS_VARIABLE, expanded
 from service_precheck.report import formats, output
 from service_precheck.report.termination import TerminationLog
 from service_precheck.report.words import opened_unchecked
@@ -33,7 +33,6 @@ from service_precheck.system import cleanup
 from service_precheck.system.environment import command_name, detect_runtime
 from service_precheck.targets import schemes
 from service_precheck.targets.advice.foreign_syntax import foreign_start
-from service_precheck.targets.grammar import TARGETS_VARIABLE
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 

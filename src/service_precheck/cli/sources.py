@@ -14,13 +14,13 @@ from service_precheck.arguments import (
 )
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.text import escaped, seconds
+from service_precheck.reading import TARGETS_VARIABLE, annotation_lines, lines, parse_all
 from service_precheck.system import extras, threads
 from service_precheck.targets.advice.foreign_syntax import (
     foreign_exec,
     misplaced_commands,
     starts_with_tool,
 )
-from service_precheck.targets.grammar import TARGETS_VARIABLE, annotation_lines, lines, parse_all
 from service_precheck.targets.groups import Group
 from service_precheck.targets.masking import mask
 

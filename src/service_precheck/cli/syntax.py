@@ -14,7 +14,7 @@ from service_precheck.arguments import (
 )
 from service_precheck.core.errors import InvalidInput, Masked, UsageError
 from service_precheck.core.text import escaped
-from service_precheck.engine.plan import expanded
+from service_precheck.reading import expanded
 from service_precheck.system.environment import command_name
 from service_precheck.targets.groups import AUTO, Group, leaves, settings_used
 from service_precheck.targets.target import AnyOption

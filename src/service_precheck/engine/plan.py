@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from enum import Enum, auto
 from typing import Final
 
@@ -15,26 +14,6 @@ from service_precheck.targets.options.security import (
     cert_key_option,
 )
 from service_precheck.targets.target import INTERVAL, SUCCESSES, TIMEOUT, Target
-
-
-def expanded(
-    root: Group,
-    environment: Mapping[str, str],
-    *,
-    optional: bool = False,
-    has_timeout: bool = False,
-) -> Group:
-    """Return the targets with the discovered ones in place of `auto`.
-
-    With `has_timeout`, the caller limits the whole wait, and wants it to fail at that time. So the
-    discovered targets do not get their default timeouts, after which the gate would open.
-    Raises UsageError if `auto#required` finds no server.
-    """
-    if not root.has_auto:
-        return root
-    from service_precheck.probe_steps import auto  # noqa: PLC0415 only auto needs it
-
-    return auto.expand(root, environment, optional=optional, has_timeout=has_timeout)
 
 
 class Value(Enum):

@@ -16,13 +16,13 @@ from service_precheck.core.secrets import Secrets, printable
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt, Kept, Shared
 from service_precheck.net.port_poll import PortPoller, PortPolls
+from service_precheck.probing import login_fallback
 from service_precheck.system import clock
 from service_precheck.system.files import file_version
 from service_precheck.targets import schemes
 from service_precheck.targets.handshakes import aborted_handshake_hint
-from service_precheck.targets.target import NOBODY
+from service_precheck.targets.target import NOBODY, Target
 
-from . import login_fallback
 from .plan import LeafPlan
 
 # The result of an attempt that made no probe, for example because it is too early to retry a
@@ -104,7 +104,7 @@ class ProbeSession:
 
         def probe_once(attempt: Attempt) -> Verdict:
             attempt.deadline = min(attempt.deadline, order.deadline)
-            return login_fallback.probe(target, attempt)
+            return probe(target, attempt)
 
         if order.polls is None:
             return self._attempt(order, probe_once)
@@ -245,6 +245,15 @@ class ProbeSession:
         if text not in self._notes:
             self._notes = (*self._notes, text)[-MAX_NOTES:]
             self._on_note(self._plan.name, printable(text))
+
+
+def probe(target: Target, attempt: Attempt) -> Verdict:
+    """Probe a written target, or one that discovery has found. Raises NotReady."""
+    if target.inference is None:
+        return login_fallback.probe(target, attempt)
+    from service_precheck.auto import login_probe  # noqa: PLC0415 only found targets need it
+
+    return login_probe.probe(target, attempt)
 
 
 def credentials_version(plan: LeafPlan) -> object:

@@ -10,13 +10,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from service_precheck.core.errors import Masked, UsageError, closest, invalid
-from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import ExitStatus, GateSettings, Outcome, State
 from service_precheck.library import log_notes, look, parsed, require_positive, wait_for
 from service_precheck.net.addresses import is_address
+from service_precheck.reading import TARGETS_VARIABLE, expanded, lines, parse_all
 from service_precheck.system import clock, prefork
 from service_precheck.system.environment import CAN_RUN_MONITOR
-from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import (

@@ -19,7 +19,7 @@ from service_precheck.net import unexpected
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
-from service_precheck.probe_steps import connections
+from service_precheck.probing import connections
 from service_precheck.targets.options import security
 from service_precheck.targets.target import Form, Scheme, Target
 

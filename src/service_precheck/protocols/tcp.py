@@ -14,7 +14,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect, connect_any
 from service_precheck.net.stream import MESH_SETTLE_SECONDS, Stream
-from service_precheck.probe_steps import hosts
+from service_precheck.probing import hosts
 from service_precheck.targets.options.readiness import SETTLE
 from service_precheck.targets.target import Form, Option, Scheme, Target, enclosed
 from service_precheck.targets.values import FLAG, ValueKind

@@ -10,7 +10,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import smtp
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
-from service_precheck.probe_steps.connections import tls_settings, try_tls_files
+from service_precheck.probing.connections import tls_settings, try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options.security import INSECURE, TLS_OPTIONS
 from service_precheck.targets.target import Form, Option, Scheme, Target

@@ -1,8 +1,9 @@
 """Targets, groups and schemes, and how users write them. Nothing here opens a connection.
 
-    what the user typed  -- templates/ -->  Template  -- building/ -->  Target or Group
+    what the user typed  --- syntax/ ---->  Template  -- building/ -->  Target or Group
                                                              ^
                                             the variables, and `connections` for the address
 
-`grammar` takes both steps. `advice/` words the errors, and never decides whether a text is valid.
+`reading.py`, above this package, takes both steps. `advice/` words the errors, and never decides
+whether a text is valid.
 """

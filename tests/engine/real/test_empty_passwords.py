@@ -10,7 +10,7 @@ from harness.protocols.postgresql.server import PostgreSQL, works
 from harness.protocols.redis.server import Redis
 from service_precheck.engine import gate
 from service_precheck.engine.state import ExitStatus, GateSettings
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 from tests.engine.simulated import Record, Simulation
 
 pytestmark = pytest.mark.xdist_group("empty-passwords")

@@ -14,7 +14,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.monitor import watcher
 from service_precheck.monitor.health import Health
 from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 from service_precheck.targets.target import Target
 from tests.engine.simulated import Simulation
 

@@ -6,12 +6,12 @@ import random
 
 import pytest
 
+from service_precheck import reading
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns import message
 from service_precheck.net.dns.message import Answer
-from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.net.dns.simulated import Cache, Clock, Zone, found, make_resolver, negative_answer, wait
 
@@ -78,7 +78,7 @@ def test_an_expected_value_counts_only_when_all_replicas_have_it(
     replicas = ["10.0.0.1", "10.0.0.1"]
     choose = random.Random(0).choice
     zone = Zone(clock, lambda name, *_: found(name, message.A, choose(replicas)))
-    target = grammar.parse(f"dns://{NAME}.#expect=10.0.0.2")
+    target = reading.parse(f"dns://{NAME}.#expect=10.0.0.2")
     assert isinstance(target, Target)
     shared, states = Shared(make_resolver(zone)), dict[type, object]()
 

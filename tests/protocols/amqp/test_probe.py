@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 from harness.attempts import Ask
 from harness.errors import reports
 from harness.sockets import Behaviour, Connection, Server, answer, close, hang, say
+from service_precheck import reading
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.amqp import errors, messages
 from service_precheck.protocols.amqp.client import ServerError
-from service_precheck.targets import grammar
 
 
 def start(mechanisms: str = "PLAIN", *capabilities: str) -> bytes:
@@ -310,7 +310,7 @@ def test_channel_close(code: int, text: str, cause: str) -> None:
 def test_errors(text: str, words: str) -> None:
     """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, words)
 
 

@@ -18,7 +18,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.fields import blob, text
 from service_precheck.protocols.cassandra import frames
 from service_precheck.protocols.cassandra.probe import MAX_PARTS
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 
 ERROR, READY, AUTHENTICATE, RESULT, CHALLENGE, SUCCESS = 0, 2, 3, 8, 14, 16
 TEXT, SET = 13, 0x22

@@ -5,7 +5,7 @@ import pytest
 from harness.attempts import Ask
 from harness.http_servers import ScriptedHTTP, respond
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 
 START = b'{"meta": [{"name": "a"}], "data": '
 

@@ -14,13 +14,13 @@ from harness.attempts import Ask
 from harness.errors import reports
 from harness.http_servers import ScriptedHTTP, later, respond
 from harness.tls import TLS, Authority
+from service_precheck import reading
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.elasticsearch import errors
 from service_precheck.protocols.elasticsearch.client import ServerError, quoted
 from service_precheck.protocols.elasticsearch.health import check_health, check_state, check_writes
 from service_precheck.protocols.elasticsearch.options import INDEX
-from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.net.scripted_stream import read
 
@@ -388,7 +388,7 @@ def test_names_are_encoded() -> None:
 def test_invalid_targets(text: str, words: str) -> None:
     """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, words)
 
 
@@ -406,7 +406,7 @@ JSON = st.recursive(
 
 def target_with(options: str) -> Target:
     """Return a target with these options."""
-    target = grammar.parse(f"elasticsearch://es{options}")
+    target = reading.parse(f"elasticsearch://es{options}")
     assert isinstance(target, Target)
     return target
 
@@ -469,7 +469,7 @@ def test_an_index_as_the_prefix(web: ScriptedHTTP, ask: Ask) -> None:
 
 def test_a_pattern_needs_an_open_index() -> None:
     """A search skips the closed indexes that a pattern matches, but something must be left."""
-    target = grammar.parse("elasticsearch://search#index=logs-*")
+    target = reading.parse("elasticsearch://search#index=logs-*")
     assert isinstance(target, Target)
     indexes = {"logs-1": {"state": "close"}, "logs-2": {"state": "open"}}
     state: dict[str, object] = {"metadata": {"indices": indexes}}

@@ -12,10 +12,10 @@ import pytest
 from harness.attempts import Ask
 from harness.errors import reports
 from harness.sockets import Server, close, hang
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
 from service_precheck.protocols.etcd.probe import KEY
-from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.protocols.grpc.scripted import Reply, Scripted, only, reply, silence, status
 
@@ -292,7 +292,7 @@ def test_servers_without_a_cluster(first: Scripted, ask: Ask) -> None:
 def test_invalid_targets(text: str, words: str) -> None:
     """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, words)
 
 
@@ -302,7 +302,7 @@ def test_hosts() -> None:
     In `etcd:` targets, the option `key` is the name of a key in etcd. In other schemes, it is a
     file for TLS.
     """
-    leaf = grammar.parse("etcd://etcd-0.etcd,etcd-1.etcd:12379,[::1]/#key=/config/app")
+    leaf = reading.parse("etcd://etcd-0.etcd,etcd-1.etcd:12379,[::1]/#key=/config/app")
     assert isinstance(leaf, Target)
     assert leaf.hosts == (("etcd-0.etcd", 2379), ("etcd-1.etcd", 12379), ("::1", 2379))
     assert leaf[KEY] == "/config/app"

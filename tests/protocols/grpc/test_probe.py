@@ -16,10 +16,10 @@ from harness.attempts import Ask
 from harness.errors import reports
 from harness.sockets import Server
 from harness.tls import TLS, Authority
+from service_precheck import reading
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.net import protobuf
 from service_precheck.net.protobuf import Message
-from service_precheck.targets import grammar
 from tests.protocols.grpc.scripted import Reply, Scripted, only, reply, status
 
 SERVING = reply(protobuf.number(1, 1))
@@ -243,7 +243,7 @@ def test_tls_with_http2(ask: Ask, authority: Authority) -> None:
 def test_errors(text: str, words: str) -> None:
     """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, words)
 
 

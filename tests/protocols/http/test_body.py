@@ -9,7 +9,7 @@ from harness.attempts import Ask
 from harness.fixtures import Enter
 from harness.http_servers import ScriptedHTTP, redirect, respond
 from harness.process import run
-from service_precheck.targets import grammar
+from service_precheck import reading
 
 
 @pytest.mark.parametrize(
@@ -77,7 +77,7 @@ def test_secrets(web: ScriptedHTTP, ask: Ask, tmp_path: Path, body: str) -> None
     for option in (f"body={body}", f"body-file={tmp_path}/body"):
         target = f"{web.url}/#method=POST#{option}"
         assert "(unknown: ***)" in ask(target).seen
-        assert "c4nary-v4lue" not in str(grammar.parse(target))
+        assert "c4nary-v4lue" not in str(reading.parse(target))
 
 
 @pytest.mark.slow
@@ -115,4 +115,4 @@ def test_json_in_a_group(body: str) -> None:
     assert done.status == 2
     assert "write %2C or %29, or use #body-file=" in done.stderr
     assert "c4nary" not in done.stderr
-    grammar.parse(group.format(body.replace(",", "%2C").replace(")", "%29")))
+    reading.parse(group.format(body.replace(",", "%2C").replace(")", "%29")))

@@ -9,8 +9,8 @@ from harness.fixtures import Enter
 from harness.http_servers import ScriptedHTTP, redirect, respond
 from harness.process import run
 from harness.webservers import Nginx
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
-from service_precheck.targets import grammar
 
 HEADERS = [
     ("Content-Type", "application/json; charset=utf-8"),
@@ -110,4 +110,4 @@ def test_with_nginx(enter: Enter, ask: Ask) -> None:
 def test_invalid_expectations(options: str, advice: str) -> None:
     """The error says what to write, and never proposes to send what the user wants to check."""
     with pytest.raises(UsageError, match=advice):
-        grammar.parse(f"http://api/{options}")
+        reading.parse(f"http://api/{options}")

@@ -34,9 +34,9 @@ from harness.http_servers import (
 from harness.sockets import Behaviour, Connection, Full, Server, close, hang, reset, say
 from harness.tls import TLS, Authority
 from harness.webservers import Asgi, Health, Nginx
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets import grammar
 
 
 def another_origin(enter: Enter) -> ScriptedHTTP:
@@ -253,9 +253,9 @@ def test_status(web: ScriptedHTTP, ask: Ask) -> None:
 def test_status_survives_a_round_trip() -> None:
     """If a target is parsed and written as text again, its statuses do not change."""
     text = "http://x:80/#status=200#status=3xx#status=400-450"
-    leaf = grammar.parse(text)
+    leaf = reading.parse(text)
     assert leaf.spelled() == text
-    assert grammar.parse(leaf.spelled()) == leaf
+    assert reading.parse(leaf.spelled()) == leaf
 
 
 def test_fault_16_alternating_statuses(web: ScriptedHTTP, ask: Ask) -> None:
@@ -1072,7 +1072,7 @@ def test_a_small_body_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
 def test_errors_in_options(options: str, words: str) -> None:
     """The parser reports an error in an option before the probe connects."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(f"http://x/{options}")
+        reading.parse(f"http://x/{options}")
     assert reports(caught.value, words)
 
 
@@ -1089,7 +1089,7 @@ def test_errors_in_options(options: str, words: str) -> None:
 def test_errors_in_the_url(text: str, words: str) -> None:
     """The parser reports options that contradict the URL."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, words)
 
 
@@ -1135,7 +1135,7 @@ def test_fault_68_echoed_secrets_are_masked(
     for options in ("", "#contains=zzzz#status=500", "#json=a:1#status=500"):
         verdict = ask(filled + options)
         assert verdict.cause in ("unexpected-status", "unexpected-body")
-        for shown in (verdict.seen, verdict.hint, str(grammar.parse(filled))):
+        for shown in (verdict.seen, verdict.hint, str(reading.parse(filled))):
             assert CANARY not in shown
             assert encoded not in shown
     web.on("*", redirect(f"http://{CANARY}.example/{CANARY}?{CANARY}"))

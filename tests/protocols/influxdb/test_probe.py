@@ -12,8 +12,8 @@ import pytest
 from harness.attempts import Ask
 from harness.errors import reports
 from harness.http_servers import ScriptedHTTP, redirect, respond
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
-from service_precheck.targets import grammar
 
 HEALTHY = respond(
     200, b'{"name":"influxdb", "message":"ready for queries and writes", "status":"pass"}'
@@ -112,5 +112,5 @@ def test_a_token_that_is_not_checked(web: ScriptedHTTP, ask: Ask, tmp_path: Path
 def test_errors(text: str, words: str) -> None:
     """Each message states what is wrong and what to write instead."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, words)

@@ -25,7 +25,7 @@ from service_precheck.protocols.kafka.client import MAX_REPLY_BYTES, Client
 from service_precheck.protocols.kafka.login import Connector
 from service_precheck.protocols.kafka.messages import Api
 from service_precheck.protocols.kafka.probe import MAX_FAILED_BROKERS
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 from tests.protocols.kafka.scripted import (
     VERSIONS,
     Broker,

@@ -22,8 +22,8 @@ from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import fields
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.reading import parse
 from service_precheck.system import clock
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
 from tests.process.observing import loaded
 from tests.protocols.kafka.scripted import Broker, array, metadata, string

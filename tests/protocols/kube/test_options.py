@@ -12,7 +12,7 @@ from harness.errors import reports
 from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.protocols.kube import fields
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 from service_precheck.targets.target import Target
 from tests.kubernetes.objects import ANY_OBJECT, READY, Object, condition
 from tests.kubernetes.scripted import ApiServer, listed

@@ -18,7 +18,7 @@ from harness.tls import Authority
 from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import locate
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 from tests.kubernetes.objects import READY_OBJECTS, Changes, Object, changed, condition
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed, named, ok, status
 

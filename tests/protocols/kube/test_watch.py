@@ -17,8 +17,8 @@ from service_precheck import Monitor, library
 from service_precheck.core.errors import NotReady
 from service_precheck.net import stream
 from service_precheck.net.attempt import Attempt, Cancelled, Shared
+from service_precheck.reading import parse
 from service_precheck.system import clock
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
 from tests.kubernetes.objects import READY_OBJECTS, Object, changed, condition
 from tests.kubernetes.scripted import (

@@ -19,13 +19,13 @@ from harness.attempts import Ask
 from harness.errors import reports
 from harness.sockets import Behaviour, Connection, Server, close, hang, reset, say
 from harness.tls import TLS, Authority
+from service_precheck import reading
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.mongodb import bson
 from service_precheck.protocols.mongodb.client import ServerError
 from service_precheck.protocols.mongodb.errors import explain
 from service_precheck.protocols.mongodb.member import MAX_MEMBERS, Member
 from service_precheck.protocols.mongodb.options import Spec
-from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 
 NAMES = st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"]), max_size=8)
@@ -323,7 +323,7 @@ def test_tls_at_a_port_that_says_so(scheme: str, ask: Ask) -> None:
 
 
 def parsed(text: str) -> Target:
-    leaf = grammar.parse(text)
+    leaf = reading.parse(text)
     assert isinstance(leaf, Target)
     return leaf
 
@@ -380,7 +380,7 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
 def test_errors(text: str, expected_text: str) -> None:
     """The parser rejects a target that cannot work, and shows what to write instead."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, expected_text)
 
 
@@ -392,10 +392,10 @@ def test_only_known_parameters_are_shown() -> None:
     shown = parsed("mongodb://app:hunter22@db/?replicaSet=production&appName=hunter333")
     assert str(shown) == "mongodb://app:***@db:27017/?replicaSet=production"
     with pytest.raises(UsageError) as caught:
-        grammar.parse("all(mongodb://db/?replicaSet=rs0, http://db/?token=hunter444#stat=1)")
+        reading.parse("all(mongodb://db/?replicaSet=rs0, http://db/?token=hunter444#stat=1)")
     assert "hunter444" not in str(caught.value)
     with pytest.raises(UsageError) as caught:
-        grammar.parse(
+        reading.parse(
             "any(http://db/?token=hunter444, mongodb://db/?x=hunter555&replicaSet=rs0#rol=1)"
         )
     assert "hunter" not in str(caught.value)

@@ -11,10 +11,10 @@ from pymongo.uri_parser import parse_uri
 from harness.attempts import probe
 from harness.names import ScriptedDNS
 from harness.protocols.mongodb.server import Member, primary, secondary
+from service_precheck import reading
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.report.explanation import explained
-from service_precheck.targets import grammar
 from tests.net.dns.simulated import Set
 
 NAME = "cluster0.shop.example"
@@ -142,11 +142,11 @@ def test_a_name_that_a_service_could_have(names: ScriptedDNS, name: str, full: s
         verdict = probe(text, pod)
         assert (verdict.cause, names.count()) == ("ambiguous-name", 0)
         assert f"write {full} for the one in the cluster, or {name}. with" in verdict.hint
-        assert verdict.hint in "".join(explained(grammar.parse(text), files))
+        assert verdict.hint in "".join(explained(reading.parse(text), files))
         for clear in (full, f"{name}."):
             text = f"mongodb+srv://{clear}/?tls=false"
             assert probe(text, pod).ready
-            assert f"_mongodb._tcp.{clear}," in "".join(explained(grammar.parse(text), files))
+            assert f"_mongodb._tcp.{clear}," in "".join(explained(reading.parse(text), files))
 
 
 def test_a_name_that_ends_in_svc(names: ScriptedDNS) -> None:

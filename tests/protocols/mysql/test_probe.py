@@ -30,7 +30,7 @@ from service_precheck.protocols.mysql import state as mysql_state
 from service_precheck.protocols.mysql.client import Fields, Greeting, ServerError
 from service_precheck.protocols.mysql.errors import explain, refuses_login
 from service_precheck.protocols.mysql.login import Login
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 from tests.protocols.mysql.scripted import NONCE, error, greeting, packet
 
 KEY = rsa.generate_private_key(65537, 2048)

@@ -9,7 +9,7 @@ import pytest
 
 from service_precheck.connections.services.mysql import HARMLESS
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 from service_precheck.targets.groups import leaves
 
 ONE = "mysql://app:pw@db/shop"

@@ -9,7 +9,7 @@ import pytest
 from harness.attempts import Ask
 from harness.sockets import Connection, Server, flood, say
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 
 GREETING = b'INFO {"headers":true,"cluster":"shop"}\r\n'
 

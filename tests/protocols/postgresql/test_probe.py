@@ -26,8 +26,8 @@ from service_precheck.protocols.postgresql import errors
 from service_precheck.protocols.postgresql import state as postgresql_state
 from service_precheck.protocols.postgresql.client import MAX_ROW_BYTES, Client, ServerError
 from service_precheck.protocols.postgresql.options import Spec
+from service_precheck.reading import parse
 from service_precheck.system import clock
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.target import Target
 
 

@@ -15,7 +15,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from service_precheck.connections.services.postgresql import HARMLESS
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.grammar import parse, parse_all
+from service_precheck.reading import parse, parse_all
 from service_precheck.targets.groups import leaves
 
 ONE = "postgresql://app@db/shop"

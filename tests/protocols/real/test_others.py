@@ -21,8 +21,8 @@ from harness.exim import exim
 from harness.ports import free_port
 from harness.process import PIP, need, need_cached, run
 from harness.protocols.postgresql.server import PostgreSQL
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
-from service_precheck.targets import grammar
 from tests.protocols.recipes import ROOT, example
 
 pytestmark = pytest.mark.xdist_group("others")
@@ -121,7 +121,7 @@ def suggested(url: str, *swap: object) -> str:
     `swap` consists of a port in this target, and the test server's port, which replaces it.
     """
     with pytest.raises(UsageError) as caught:
-        grammar.parse(url)
+        reading.parse(url)
     (error,) = caught.value.errors
     text = shlex.split(error.correction)[1]
     if swap:

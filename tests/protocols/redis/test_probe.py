@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 from harness.attempts import Ask
 from harness.errors import reports
 from harness.sockets import Connection, Server
+from service_precheck import reading
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import ready
@@ -22,7 +23,6 @@ from service_precheck.net.stream import Stream
 from service_precheck.protocols.redis import client, errors, state
 from service_precheck.protocols.redis.client import Client, Info, ServerError
 from service_precheck.system import clock
-from service_precheck.targets import grammar
 from tests.protocols.redis.scripted import scripted
 
 
@@ -371,7 +371,7 @@ def test_unexpected_replies(ask: Ask) -> None:
 def test_errors(text: str, expected_text: str) -> None:
     """The parser rejects targets that can never be ready, and shows what to write instead."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, expected_text)
 
 
@@ -393,7 +393,7 @@ def test_passwords_are_masked(text: str, shown: str) -> None:
 
     Wherever the gate shows the target, it masks the password.
     """
-    assert str(grammar.parse(text)).replace("app:", "***:") == shown
+    assert str(reading.parse(text)).replace("app:", "***:") == shown
 
 
 def test_a_proxy_that_knows_only_ping(ask: Ask) -> None:

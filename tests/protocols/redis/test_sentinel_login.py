@@ -5,7 +5,7 @@ import pytest
 from harness.attempts import Ask
 from harness.sockets import Server, say
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.grammar import parse
+from service_precheck.reading import parse
 
 OWN, PRIMARY = "kettle-of-fish", "barrel-with-eels"
 

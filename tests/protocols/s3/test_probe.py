@@ -12,12 +12,12 @@ from harness.attempts import Ask, probe
 from harness.errors import reports
 from harness.http_servers import ScriptedHTTP, respond
 from harness.names import ScriptedDNS
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Shared
 from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
-from service_precheck.targets import grammar
 from tests.net.dns.simulated import Set
 
 KEYS = "app:s3cret-word@"
@@ -199,7 +199,7 @@ def test_an_invalid_session_token(
 def test_invalid_targets(text: str, words: str) -> None:
     """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, words)
 
 
@@ -264,7 +264,7 @@ def test_a_proxy_that_answers_head(web: ScriptedHTTP, ask: Ask) -> None:
 def test_a_secret_key_that_starts_with_a_slash(scheme: str, secret: str) -> None:
     """The advice is to encode the slash. The access key is not a bucket or a host."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(f"{scheme}://AKIAX:{secret}@minio:9000/uploads")
+        reading.parse(f"{scheme}://AKIAX:{secret}@minio:9000/uploads")
     (found,) = caught.value.errors
     assert "%2F" in str(found)
     assert "S3cret" not in str(found)
@@ -277,16 +277,16 @@ def test_a_bucket_with_an_at_sign(scheme: str) -> None:
     An object's name may contain one.
     """
     with pytest.raises(UsageError) as caught:
-        grammar.parse(f"{scheme}://AKIAX:12/S3cretab+cd@minio:9000/uploads")
+        reading.parse(f"{scheme}://AKIAX:12/S3cretab+cd@minio:9000/uploads")
     (found,) = caught.value.errors
     assert "%2F" in str(found)
     assert "S3cret" not in str(found)
-    grammar.parse(f"{scheme}://{KEYS}minio:9000/uploads/logo@2x.png")
-    grammar.parse(f"{scheme}://{KEYS}uploads.s3.amazonaws.com:443/logo@2x.png")
+    reading.parse(f"{scheme}://{KEYS}minio:9000/uploads/logo@2x.png")
+    reading.parse(f"{scheme}://{KEYS}uploads.s3.amazonaws.com:443/logo@2x.png")
 
 
 @pytest.mark.parametrize("text", ["s3://my-bucket/a/b", "s3://https://minio:9000/uploads"])
 def test_a_target_without_a_port(text: str) -> None:
     """AWS's own tools write only the bucket. The message shows where the server belongs."""
     with pytest.raises(UsageError, match="s3://HOST:PORT/BUCKET, or s3s://BUCKET"):
-        grammar.parse(text)
+        reading.parse(text)

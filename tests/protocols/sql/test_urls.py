@@ -7,7 +7,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.sql.probe import QUERY
-from service_precheck.targets.grammar import parse_all
+from service_precheck.reading import parse_all
 from service_precheck.targets.target import Target
 
 MSSQL, ORACLE = "mssql+pymssql://", "oracle+oracledb://"

@@ -10,9 +10,9 @@ import pytest
 from harness.attempts import Ask
 from harness.errors import reports
 from harness.sockets import Server
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
-from service_precheck.targets import grammar
 from service_precheck.targets.groups import leaves
 from tests.protocols.grpc.scripted import Reply, Scripted, reply, status
 
@@ -95,7 +95,7 @@ def test_the_reply_about_a_workflow(code: int, cause: str, ask: Ask) -> None:
 def test_errors(text: str, words: str) -> None:
     """Each message states what is wrong and what to write instead."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(text)
+        reading.parse(text)
     assert reports(caught.value, words)
 
 
@@ -119,5 +119,5 @@ def test_proof_that_a_namespace_is_gone(
     with Server(Scripted(*replies)) as server:
         text = f"temporal://{server.address}/shop"
         verdict = ask(text)
-    (target,) = leaves(grammar.parse(text))
+    (target,) = leaves(reading.parse(text))
     assert (verdict.cause in target.gone and not verdict.inconclusive) == is_gone

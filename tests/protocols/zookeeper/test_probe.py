@@ -11,11 +11,11 @@ from harness.errors import reports
 from harness.fixtures import Enter
 from harness.ports import free_port
 from harness.sockets import Behaviour, Connection, Server, close, hang
+from service_precheck import reading
 from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Shared
 from service_precheck.protocols.zookeeper.client import ServerError
 from service_precheck.protocols.zookeeper.probe import znode
-from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 
 SESSION = (7).to_bytes(8, "big") + (16).to_bytes(4, "big") + b"p" * 16
@@ -88,7 +88,7 @@ def server(
 def test_errors(text: str, expected_text: str) -> None:
     """The parser rejects targets that cannot work, and shows what to write instead."""
     with pytest.raises(UsageError) as caught:
-        grammar.parse(f"zookeeper://{text}")
+        reading.parse(f"zookeeper://{text}")
     assert reports(caught.value, expected_text)
 
 
@@ -120,7 +120,7 @@ def test_no_session_without_the_password(ask: Ask) -> None:
 def test_path(text: str, path: str) -> None:
     """A target contains the path of the znode after the hosts, as ZooKeeper's connection strings
     do, or in the option `path`."""
-    leaf = grammar.parse(f"zookeeper://{text}")
+    leaf = reading.parse(f"zookeeper://{text}")
     assert isinstance(leaf, Target)
     assert znode(leaf) == path
 

@@ -8,12 +8,12 @@ from django.db import connections
 from django.utils.functional import SimpleLazyObject
 
 from service_precheck.core.errors import UsageError
-from service_precheck.engine.plan import expanded
 from service_precheck.library import log_notes
 from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.changes import warn
 from service_precheck.monitor.settings import DEFAULT_LIMITS
 from service_precheck.monitor.tracking import Recorder
+from service_precheck.reading import expanded
 from service_precheck.targets.groups import Group
 
 from .middleware import RequestMiddleware

@@ -17,10 +17,10 @@ from service_precheck.core.errors import UsageError, invalid
 from service_precheck.monitor.calls import CallLimits
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.settings import REQUESTS_KEY
+from service_precheck.reading import TARGETS_VARIABLE, check_files, lines, parse_all
 from service_precheck.targets.building.single import group_of
 from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
-from service_precheck.targets.grammar import TARGETS_VARIABLE, check_files, lines, parse_all
 from service_precheck.targets.groups import Group, GroupKind, Node
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import COMMON, NAME, Given

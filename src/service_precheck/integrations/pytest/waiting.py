@@ -17,12 +17,11 @@ from textwrap import fill
 from typing import TextIO
 
 from service_precheck.core.errors import UsageError, invalid
-from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import GateSettings, Outcome, blocking
 from service_precheck.library import DependencyError, log_notes, wait_for
+from service_precheck.reading import expanded, parse_all
 from service_precheck.report import words
 from service_precheck.system.files import lock
-from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.values import DURATION
 

@@ -12,7 +12,7 @@ from service_precheck.core.errors import blocked
 from service_precheck.net import json
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response, check_header
-from service_precheck.probe_steps.fetch import fetch
+from service_precheck.probing.fetch import fetch
 from service_precheck.system.files import read_secret
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import TOKEN_FILE

@@ -23,7 +23,7 @@ from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.probe_steps.connections import try_tls_files
+from service_precheck.probing.connections import try_tls_files
 from service_precheck.targets.options.security import CERT, wants_tls
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 

@@ -20,7 +20,7 @@ from service_precheck.net import grpc
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.grpc import StatusError
-from service_precheck.probe_steps import connections, hosts
+from service_precheck.probing import connections, hosts
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target

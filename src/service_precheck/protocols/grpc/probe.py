@@ -14,7 +14,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc, protobuf
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import unproven
-from service_precheck.probe_steps.connections import connect, try_tls_files
+from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.targets.options.security import TLS, TLS_OPTIONS, wants_tls
 from service_precheck.targets.target import Form, Scheme, Target
 

@@ -17,8 +17,8 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import http1, json, sql
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
-from service_precheck.probe_steps import connections
-from service_precheck.probe_steps.fetch import fetch
+from service_precheck.probing import connections
+from service_precheck.probing.fetch import fetch
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.readiness import DATABASE, missing_database_hint

@@ -21,8 +21,8 @@ from service_precheck.net.http1 import Location, Response
 from service_precheck.net.location import follow
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import TlsSettings
-from service_precheck.probe_steps import connections
-from service_precheck.probe_steps.connections import connect_socket, tls_settings, try_tls_files
+from service_precheck.probing import connections
+from service_precheck.probing.connections import connect_socket, tls_settings, try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.security import TLS_OPTIONS, UNIX_SOCKET

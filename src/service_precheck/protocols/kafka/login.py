@@ -15,8 +15,8 @@ from service_precheck.net import fields
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.scram import Scram
-from service_precheck.probe_steps import hosts
-from service_precheck.probe_steps.connections import connect
+from service_precheck.probing import hosts
+from service_precheck.probing.connections import connect
 from service_precheck.system.files import read_secret
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import SERVER_NAME, TOKEN_FILE, wants_tls

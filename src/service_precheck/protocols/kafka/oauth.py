@@ -10,7 +10,7 @@ from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.net import http1, json
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.tls_settings import TlsSettings
-from service_precheck.probe_steps import connections
+from service_precheck.probing import connections
 from service_precheck.system import clock
 from service_precheck.system.files import MAX_SECRET_BYTES
 from service_precheck.targets.options import credentials

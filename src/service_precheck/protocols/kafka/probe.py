@@ -23,7 +23,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.addresses import host_port, is_address, is_name
 from service_precheck.net.attempt import Attempt
-from service_precheck.probe_steps.connections import try_tls_files
+from service_precheck.probing.connections import try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options.readiness import BROKERS
 from service_precheck.targets.options.security import NO_LOGIN

@@ -28,7 +28,7 @@ from service_precheck.kubernetes.kinds import is_always_served
 from service_precheck.kubernetes.locate import locate, requirements
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.net.attempt import Attempt
-from service_precheck.probe_steps import connections
+from service_precheck.probing import connections
 from service_precheck.system import clock
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Form, Scheme, Target

@@ -15,7 +15,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
-from service_precheck.probe_steps.connections import connect, try_tls_files
+from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.readiness import SRV

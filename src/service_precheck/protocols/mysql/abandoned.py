@@ -2,7 +2,7 @@
 
 MySQL and MariaDB count an abandoned login as a failed one, even if the password is right. A few of
 these in a row lock an account that has a limit (`FAILED_LOGIN_ATTEMPTS`, `max_password_errors`). So
-later attempts repeat the first verdict, and `engine.login_fallback` decides what follows from it.
+later attempts repeat the first verdict, and `probing.login_fallback` decides what follows from it.
 """
 
 from collections.abc import Callable

@@ -28,12 +28,12 @@ from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready, requires_login
+from service_precheck.migrations.needs import waits_for_migrations
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row, expecting_migration
 from service_precheck.net.stream import Stream
-from service_precheck.probe_steps import aws
-from service_precheck.probe_steps.connections import connect, try_tls_files
-from service_precheck.probe_steps.migrations.needs import waits_for_migrations
+from service_precheck.probing import aws
+from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.schema import COLUMN, PRIVILEGE, TABLE
@@ -239,7 +239,7 @@ def _check_schema(target: Target, session: MySqlSession, attempt: Attempt) -> It
     """Run the checks of the schema and the user's query, and yield a description of each."""
     if waits_for_migrations(target):
         # Most targets have no migrations, and these modules slow the start.
-        from service_precheck.probe_steps.migrations.check import check_migrations  # noqa: PLC0415
+        from service_precheck.migrations.check import check_migrations  # noqa: PLC0415
 
         yield check_migrations(target, session, attempt)
     for table in target[TABLE]:

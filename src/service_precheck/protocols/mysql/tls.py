@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.net.tls_settings import TlsSettings
-from service_precheck.probe_steps.connections import require_tls_version, tls_settings
+from service_precheck.probing.connections import require_tls_version, tls_settings
 from service_precheck.targets.target import Target
 
 from .client import Capability, Client, login_header

@@ -12,7 +12,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
-from service_precheck.probe_steps import connections, hosts
+from service_precheck.probing import connections, hosts
 from service_precheck.system.extras import CRYPTO
 from service_precheck.system.files import read_secret
 from service_precheck.targets.options import credentials, security

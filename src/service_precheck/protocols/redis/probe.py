@@ -21,7 +21,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
-from service_precheck.probe_steps.connections import connect, try_tls_files
+from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.readiness import LINK, ROLE, SENTINEL
 from service_precheck.targets.options.security import TLS_OPTIONS_BESIDE_KEY

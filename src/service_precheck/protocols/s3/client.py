@@ -10,7 +10,7 @@ from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.aws.sigv4 import Keys, sign
 from service_precheck.net.http1 import Response
-from service_precheck.probe_steps.fetch import fetch
+from service_precheck.probing.fetch import fetch
 from service_precheck.targets.target import Target
 
 _TLS_HINT = "if the server requires TLS, use s3s://"

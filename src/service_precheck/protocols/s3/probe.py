@@ -28,7 +28,7 @@ from service_precheck.net.addresses import plain_host
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.aws.sigv4 import Keys
 from service_precheck.net.http1 import Response, check_header
-from service_precheck.probe_steps import aws, connections
+from service_precheck.probing import aws, connections
 from service_precheck.system.files import secret_from_environment
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY

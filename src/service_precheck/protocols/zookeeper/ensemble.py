@@ -11,7 +11,7 @@ from service_precheck.net.addresses import family_of
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect_any
 from service_precheck.net.stream import Stream
-from service_precheck.probe_steps.connections import start_tls
+from service_precheck.probing.connections import start_tls
 from service_precheck.system import clock
 from service_precheck.targets.options.security import wants_tls
 from service_precheck.targets.target import Target

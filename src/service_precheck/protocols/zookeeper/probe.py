@@ -22,7 +22,7 @@ from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.addresses import is_address
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
-from service_precheck.probe_steps import connections, hosts
+from service_precheck.probing import connections, hosts
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.readiness import VOTERS
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target

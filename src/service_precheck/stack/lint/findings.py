@@ -6,12 +6,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import StrEnum
 
+from service_precheck.auto.found_targets import ignoring
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.waits import ContainerWait
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.targets.building.auto_targets import ignoring
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, may_start_without
 from service_precheck.targets.target import OPTIONAL, Target
 

@@ -22,8 +22,8 @@ from service_precheck.targets import schemes
 from service_precheck.targets.groups import AUTO, GroupKind
 from service_precheck.targets.masking import mask
 from service_precheck.targets.options.security import UNIX_SOCKET
+from service_precheck.targets.syntax.template import OptionTemplate
 from service_precheck.targets.target import COMMON, ON_TIMEOUT, AnyOption, Form, Scheme
-from service_precheck.targets.templates.template import OptionTemplate
 from service_precheck.targets.values import FLAG
 
 from . import foreign_schemes

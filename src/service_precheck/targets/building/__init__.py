@@ -11,8 +11,6 @@
 | `connections` | the targets that require the same as a `Connection` |
 | `demands` | the options that honour its security demands |
 | `checks` | the same targets, after their schemes have checked them |
-| `login_targets` | the targets for a whole `env(NAME)`, from what `discovery` finds |
-| `auto_targets` | the targets for `auto`, in the same way |
 | `unusable` | the stand-ins for the targets that `#on-timeout=start` skips |
 | `own_errors` | nothing; it finds the errors that no value can correct |
 """

@@ -6,8 +6,8 @@ from service_precheck.system import extras
 from service_precheck.targets.masking import redacted, secrets_in
 from service_precheck.targets.options import proxies
 from service_precheck.targets.options.security import wants_tls
+from service_precheck.targets.syntax.template import TargetTemplate
 from service_precheck.targets.target import Form, Target
-from service_precheck.targets.templates.template import TargetTemplate
 
 from .options import blaming_plugin
 from .secrets import check_in_target, secret_in

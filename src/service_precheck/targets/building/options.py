@@ -10,6 +10,7 @@ from service_precheck.core.secret_names import password_start
 from service_precheck.targets import schemes
 from service_precheck.targets.advice import misplaced
 from service_precheck.targets.groups import GROUP_OPTIONS
+from service_precheck.targets.syntax.template import OptionTemplate, Phrase
 from service_precheck.targets.target import (
     COMMON,
     ON_LOST,
@@ -20,7 +21,6 @@ from service_precheck.targets.target import (
     Given,
     Scheme,
 )
-from service_precheck.targets.templates.template import OptionTemplate, Phrase
 from service_precheck.targets.values import FLAG
 
 from . import secrets

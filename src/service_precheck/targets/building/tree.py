@@ -1,15 +1,14 @@
 """Build the tree of a template: its groups, and each of its targets."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 
 from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import UsageError, invalid, labelled
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, map_leaves
-from service_precheck.targets.target import ON_TIMEOUT, Target
-from service_precheck.targets.templates.phrases import read_address
-from service_precheck.targets.templates.template import (
+from service_precheck.targets.syntax.phrases import read_address
+from service_precheck.targets.syntax.template import (
     REFERENCE,
     GroupTemplate,
     Phrase,
@@ -18,12 +17,17 @@ from service_precheck.targets.templates.template import (
     Template,
     option_templates,
 )
+from service_precheck.targets.target import ON_TIMEOUT, Target
 
 from . import group_rules, secrets
 from .checks import check_for_probing, checked
 from .options import read_options
 from .single import for_connection, read_single
 from .variables import Variables
+
+# Lets the schemes check their targets.
+Validate = Callable[[Node], Node]
+ForVariable = Callable[[TargetTemplate, Variables, Mapping[str, str], Validate], Node | None]
 
 
 class Builder:
@@ -32,13 +36,20 @@ class Builder:
     probed: True if the targets will be probed. The variables with their passwords must then be
         set, their packages installed, and libpq's variables apply.
     allows_skipping: True if a missing or unusable value is not an error under `#on-timeout=start`.
+    for_variable: returns the targets for a whole `env(NAME)`, or None for an ordinary address.
     """
 
     def __init__(
-        self, variables: Variables, *, probed: bool, allows_skipping: bool = False
+        self,
+        variables: Variables,
+        *,
+        probed: bool,
+        allows_skipping: bool = False,
+        for_variable: ForVariable | None = None,
     ) -> None:
         self.variables = variables
         self.probed = probed
+        self.for_variable = for_variable
         self.allows_skipping = allows_skipping
 
     def build(self, template: Template, *, negated: bool = False, may_skip: bool = False) -> Node:
@@ -85,13 +96,9 @@ class Builder:
     def _target(self, template: TargetTemplate, *, may_skip: bool) -> Node:
         environment = self.variables.values if self.probed else {}
         try:
-            if template.whole_variable:
-                from . import login_targets  # noqa: PLC0415 other targets do not need discovery
-
+            if template.whole_variable and self.for_variable:
                 validate = partial(self.checked, template=template)
-                if node := login_targets.for_variable(
-                    template, self.variables, environment, validate
-                ):
+                if node := self.for_variable(template, self.variables, environment, validate):
                     return node
             return self.checked(read_single(template, self.variables, environment), template)
         except UsageError as error:

@@ -12,12 +12,12 @@ from harness.attempts import Ask, verdict_on
 from harness.opening import opened
 from harness.process import Gate
 from harness.protocols.postgresql.server import PostgreSQL, works
+from service_precheck import reading
 from service_precheck.core.errors import NotReady
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.stream import Stream
 from service_precheck.protocols.postgresql import probe
 from service_precheck.system import clock
-from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 
 pytestmark = pytest.mark.xdist_group("postgresql")
@@ -135,7 +135,7 @@ def test_old_connection_is_given_up(server: PostgreSQL) -> None:
     """After a minute, the probe replaces a silent connection, so it finds a server that has taken
     over."""
     old, new = (
-        grammar.parse(f"postgresql://app:{WORD}@{server.address}/{name}")
+        reading.parse(f"postgresql://app:{WORD}@{server.address}/{name}")
         for name in ("shop", "postgres")
     )
     assert isinstance(old, Target)

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
 from service_precheck.catalogue.lookup import default_port, service_named
-from service_precheck.discovery.keys import key_named
+from service_precheck.discovery.settings.names import key_named
+from service_precheck.reading import TARGETS_VARIABLE
 from service_precheck.stack.lint.connections.check import check_connection
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.injection import is_injected
@@ -27,7 +28,6 @@ from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.model.routing.selectors import servers, services_of
 from service_precheck.stack.model.start.startup import Startup
 from service_precheck.targets.auto import IGNORE, REQUIRED
-from service_precheck.targets.grammar import TARGETS_VARIABLE
 from service_precheck.targets.target import OPTIONAL
 
 

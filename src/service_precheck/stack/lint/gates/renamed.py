@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from service_precheck.discovery.keys import key_named
+from service_precheck.discovery.settings.names import key_named
 from service_precheck.stack.lint.findings import Finding, Level, Rule, action_of, either
 from service_precheck.stack.model.containers.gates import has_gate_image
 from service_precheck.stack.model.containers.resolved import resolved_containers

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 
 from service_precheck.arguments import WAIT_FOR
+from service_precheck.auto.found_targets import ignore_advice
 from service_precheck.core.text import counted
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.injection import future_gate
@@ -14,7 +15,6 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.targets.building.auto_targets import ignore_advice
 
 
 def check_results(stack: Stack) -> Iterator[Finding]:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from service_precheck.core.errors import similar
+from service_precheck.reading import TARGETS_VARIABLE
 from service_precheck.stack.lint.findings import Finding, Level, Rule, either, missing
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvFrom, EnvVar, Source, SourceKind
@@ -16,7 +17,6 @@ from service_precheck.stack.model.names.spelling import is_typo, lookalikes
 from service_precheck.stack.model.objects.configs import Config
 from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.model.producers.creators import has_creator
-from service_precheck.targets.grammar import TARGETS_VARIABLE
 
 
 @dataclass(frozen=True)

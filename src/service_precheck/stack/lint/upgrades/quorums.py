@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from service_precheck.catalogue.rows import MIN_QUORUM_SIZE
 from service_precheck.catalogue.services import SERVICES
-from service_precheck.discovery.words import products_in
+from service_precheck.discovery.settings.words import products_in
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.model.names.hosts import MEMBER, service_at
 from service_precheck.stack.model.objects.stack import Stack

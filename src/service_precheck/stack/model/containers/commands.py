@@ -10,7 +10,7 @@ from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.stack.model.api.injection import GATES
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.shell.script import SHELLS, Command, commands_of
-from service_precheck.targets.templates.template import REFERENCE
+from service_precheck.targets.syntax.template import REFERENCE
 
 from .resolved import MAX_VARIABLE_LENGTH, ResolvedContainer, as_started
 

@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
-from service_precheck.discovery.formats import settings_in
-from service_precheck.discovery.keys import Meaning, key_named
-from service_precheck.discovery.named import server_named
-from service_precheck.discovery.placeholders import has_reference
-from service_precheck.discovery.servers import is_switched_off
-from service_precheck.discovery.settings import Settings
-from service_precheck.discovery.values import Skip
+from service_precheck.auto.found_targets import discover
+from service_precheck.discovery.files import settings_in
+from service_precheck.discovery.for_variable import server_named
+from service_precheck.discovery.servers.addresses import Skip
+from service_precheck.discovery.servers.index import is_switched_off
+from service_precheck.discovery.settings.names import Meaning, key_named
+from service_precheck.discovery.settings.placeholders import has_reference
+from service_precheck.discovery.settings.values import Settings
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.auto import FILE, LOGIN
-from service_precheck.targets.building.auto_targets import discover
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Target
 

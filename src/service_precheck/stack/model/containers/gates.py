@@ -17,7 +17,8 @@ from service_precheck.arguments import (
 from service_precheck.connections.text import strictly_decoded
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
 from service_precheck.core.runtime import Runtime
-from service_precheck.probe_steps.migrations.needs import check_options
+from service_precheck.migrations.needs import check_options
+from service_precheck.reading import TARGETS_VARIABLE, builder_for, lines, parse_all
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import (
     GATES,
@@ -37,15 +38,12 @@ from service_precheck.targets.app_image import APP_IMAGE
 from service_precheck.targets.auto import merged
 from service_precheck.targets.building.options import read_options
 from service_precheck.targets.building.own_errors import errors_in
-from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
-from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Node, is_auto, leaves
 from service_precheck.targets.options.schema import MIGRATION_DIR
 from service_precheck.targets.quoting import for_display
-from service_precheck.targets.target import ON_TIMEOUT, OPTIONAL, TIMEOUT, Target
-from service_precheck.targets.templates.reader import read_template
-from service_precheck.targets.templates.template import (
+from service_precheck.targets.syntax.reader import read_template
+from service_precheck.targets.syntax.template import (
     REFERENCE,
     TargetTemplate,
     Template,
@@ -53,6 +51,7 @@ from service_precheck.targets.templates.template import (
     option_templates,
     walk,
 )
+from service_precheck.targets.target import ON_TIMEOUT, OPTIONAL, TIMEOUT, Target
 
 from .discovered import at_offered_port, guessed_targets, hides_port, is_inferred, may_hide_login
 from .resolved import ResolvedContainer, as_started
@@ -317,7 +316,7 @@ class _Reader:
         # The reader looks for libpq's files in HOME, but this is not the gate's machine.
         values = {name: value for name, value in self._values.items() if name != "HOME"}
         unknown = {*variables.unknown, *(self._values.keys() - values.keys())}
-        builder = Builder(Variables(values, unknown), probed=True, allows_skipping=True)
+        builder = builder_for(Variables(values, unknown), probed=True, allows_skipping=True)
         texts = [text for text, place in self._entries if place == error.place]
         with suppress(UsageError):
             nodes = [builder.build(read_template(text.strip())) for text in texts]
@@ -362,7 +361,7 @@ class _Reader:
         has_hidden_url = any("://" in url for url in revealed.values())
         for reading in _readings(template, has_hidden_url=has_hidden_url):
             with suppress(UsageError):
-                node = Builder(variables, probed=False).build(reading)
+                node = builder_for(variables, probed=False).build(reading)
                 return [node] if all(leaf.host for leaf in leaves(node)) else []
         return []
 

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
 
-from service_precheck.discovery.keys import Meaning, key_named
+from service_precheck.discovery.settings.names import Meaning, key_named
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind, Volume
 from service_precheck.stack.model.objects.configs import Config, ConfigMap, Secret

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 
 from service_precheck.catalogue.services import SERVICES
-from service_precheck.discovery.keys import Key, Meaning, key_named
+from service_precheck.discovery.settings.names import Key, Meaning, key_named
 
 # A shorter word may be a part of an unrelated one, as `ecto` is of `vector`.
 MIN_DISTINCT_LENGTH = 5

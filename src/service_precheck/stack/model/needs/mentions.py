@@ -11,6 +11,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols import dns, tcp
+from service_precheck.reading import parse
 from service_precheck.stack.model.containers.resolved import as_started
 from service_precheck.stack.model.containers.settings import (
     HOST_NAME,
@@ -34,7 +35,6 @@ from service_precheck.stack.shell.waits import (
     parse_address,
     waits_of,
 )
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 

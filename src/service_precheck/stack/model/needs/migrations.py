@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from service_precheck.discovery.keys import Meaning, key_named
+from service_precheck.discovery.settings.names import Meaning, key_named
 from service_precheck.stack.model.api.sources import Source
 from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.gates import gate, is_gate

@@ -12,8 +12,8 @@ from service_precheck.catalogue.lookup import (
 )
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.catalogue.services import SERVICES
-from service_precheck.discovery.keys import Meaning, key_named
-from service_precheck.discovery.words import backing_service_in, names_scheme, products_in
+from service_precheck.discovery.settings.names import Meaning, key_named
+from service_precheck.discovery.settings.words import backing_service_in, names_scheme, products_in
 from service_precheck.stack.model.api.networking import ServicePort
 from service_precheck.stack.model.containers.resolved import resolved_containers
 from service_precheck.stack.model.containers.settings import port_in

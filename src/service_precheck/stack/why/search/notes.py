@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
 from service_precheck.catalogue.lookup import BACKING_SERVICES
-from service_precheck.discovery.words import backing_service_in
+from service_precheck.discovery.settings.words import backing_service_in
 from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.inputs.schema_errors import wrong_fields
 from service_precheck.stack.model.api.injection import (

@@ -14,10 +14,10 @@ from django.db import DEFAULT_DB_ALIAS, connections
 from service_precheck.arguments import GATE_OPTIONS, read_gate_arguments
 from service_precheck.cli import gate
 from service_precheck.core.errors import UsageError
-from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import ExitStatus
 from service_precheck.integrations.django.databases import check_migrations
 from service_precheck.integrations.django.project import as_target, read_project, require_known
+from service_precheck.reading import expanded
 from service_precheck.report import output
 from service_precheck.system import signals
 

@@ -1,0 +1,370 @@
+"""Build the targets for a server whose connection `discovery` has put together.
+
+A whole `env(NAME)` and `auto#login` both end in `for_server`. It first decides what the gate does
+with the password, and then builds the targets for this decision:
+
+| the settings | if no option asks for more than an answer | with an option like `#role=` |
+|---|---|---|
+| have a login | `LogIn` | `LogIn` |
+| have a driver's string without one | `LogIn` | `LogIn` |
+| have hosts without one | `CheckAnswer`, unless an option like `#user=` is there | `LogIn` |
+| leave a doubt about the password | `Withhold` | `Reject` |
+
+`LogIn` builds the same targets as if the user had written the connection. If that has no password,
+neither have they. The user's options outrank the settings, and one of them may settle a doubt. So
+each warning and error shows the option to add.
+
+The functions raise UsageError.
+"""
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from enum import Enum, auto
+from typing import NamedTuple
+
+from service_precheck.catalogue.lookup import scheme_over_tls, service_named
+from service_precheck.catalogue.rows import KnownService
+from service_precheck.connections.connection import Connection, Failover, Remedy, Unsupported, doubt
+from service_precheck.connections.demands import Demands, Tls
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
+from service_precheck.core.secrets import NO_PASSWORD
+from service_precheck.discovery.for_variable import address_for, server_named
+from service_precheck.discovery.logins.connection import Server, has_login, with_tls_doubt
+from service_precheck.discovery.servers.addresses import Address
+from service_precheck.discovery.servers.index import USUAL_DATABASES
+from service_precheck.discovery.servers.search import connection_to
+from service_precheck.discovery.settings.values import shown
+from service_precheck.targets import schemes
+from service_precheck.targets.building.connections import doubt_about, names_password, targets_for
+from service_precheck.targets.building.options import read_options
+from service_precheck.targets.building.single import (
+    for_connection,
+    group_of,
+    read_single,
+    without_corrected_address,
+    written_for,
+)
+from service_precheck.targets.building.tree import Validate
+from service_precheck.targets.building.variables import Variables
+from service_precheck.targets.groups import GroupKind, Node, leaves, map_leaves
+from service_precheck.targets.options.readiness import DATABASE
+from service_precheck.targets.options.security import (
+    CA,
+    CREDENTIAL_OPTIONS,
+    INSECURE,
+    SERVER_NAME,
+    TLS,
+    TOKEN_FILE,
+    USER,
+)
+from service_precheck.targets.syntax.template import OptionTemplate, TargetTemplate
+from service_precheck.targets.target import COMMON, Check, Form, Given, Inference, NoLogin, Target
+
+from . import warnings
+
+_COMMON = {option.name for option in COMMON}
+_OF_CONNECTION = {
+    option.name for option in (DATABASE, TLS, CA, SERVER_NAME, INSECURE, *CREDENTIAL_OPTIONS)
+}
+_PASSWORD_OPTIONS = (
+    *("password-env", "password-file"),
+    *("sentinel-password", "sentinel-password-env", "sentinel-password-file"),
+)
+_TOKEN_OPTIONS = (TOKEN_FILE.name, "api-key-file")
+# The products that the gate tries if no setting shows the kind of a database.
+_PRODUCTS = {"postgresql": "PostgreSQL", "mysql": "MySQL", "mssql": "SQL Server"}
+
+
+class Request(Enum):
+    """What the user's options ask for."""
+
+    # There are only options that every target has, such as `#timeout=`.
+    NOTHING = auto()
+    # Options such as `#user=` and `#ca=` only describe the connection.
+    CONNECTION = auto()
+    # Options such as `#role=` and `#table=` ask for more than an answer.
+    MORE = auto()
+
+
+class LogIn(NamedTuple):
+    """Require all that the settings and the options do."""
+
+
+class CheckAnswer(NamedTuple):
+    """Check the server as plain `auto` does, and warn if it requires a login."""
+
+
+class Withhold(NamedTuple):
+    """Check the server as plain `auto` does, and warn that it gets no password."""
+
+    reason: Unsupported
+
+
+class Reject(NamedTuple):
+    """Exit with an error, because an option needs the login."""
+
+    reason: Unsupported
+
+
+class _Alternative(NamedTuple):
+    """One connection to a server. `written` has its scheme, and the user's options."""
+
+    connection: Connection
+    written: Target
+
+
+def for_variable(
+    template: TargetTemplate,
+    variables: Variables,
+    environment: Mapping[str, str],
+    validate: Validate,
+) -> Node | None:
+    """Return the targets for `env(NAME)`, or None if NAME is only an address like any other."""
+    name, options = template.whole_variable, template.options
+    if name in variables.unknown or variables.problems(template.variables):
+        return None
+    server = server_named(variables.values, name, environment)
+    if server is None:
+        _reject_partner(name, variables)
+        return None
+    # An option such as `#galera` chooses among the services that may be there.
+    fitting = [found for found in server.connections if _takes(server, found, options, variables)]
+    if not fitting:
+        with suppress(UsageError):
+            # The options may be those of HTTP, of a port or of a name.
+            return validate(read_single(template, variables, environment))
+    server = server._replace(connections=fitting or server.connections[:1])
+    try:
+        return for_server(server, options, variables, validate)
+    except UsageError as error:
+        raise without_corrected_address(error) from None
+
+
+def _reject_partner(name: str, variables: Variables) -> None:
+    """Reject `env(DB_NAME)` beside `DB_HOST`. The gate would look up the value as a host."""
+    if address := shown(address_for(variables.values, name)):
+        problem = f"{name} is only a part of a connection, and {address} has the address"
+        target = f"env({address})"
+        raise UsageError(
+            InvalidInput(problem, f"write {target}", kind=ErrorKind.OWN_TEXT, corrected=target)
+        )
+
+
+def _takes(
+    server: Server, connection: Connection, options: Sequence[OptionTemplate], variables: Variables
+) -> bool:
+    """Return True if the scheme of a connection has these options."""
+    try:
+        _alternative(server, connection, options, variables)
+    except UsageError:
+        return False
+    return True
+
+
+def _alternative(
+    server: Server, connection: Connection, options: Sequence[OptionTemplate], variables: Variables
+) -> _Alternative:
+    """Return a connection with its server's doubt about TLS, and with the user's options."""
+    if server.tls_doubt and _has_secret(connection, options):
+        connection = with_tls_doubt(connection, server.tls_doubt)
+    service = service_named(connection.scheme)
+    has_tls_scheme = service and service.tls and service.category.is_backing_service
+    switches = [option for option in options if option.name == TLS.name]
+    if service and has_tls_scheme and switches:
+        connection = _with_tls_switch(connection, service, switches, variables)
+        options = [option for option in options if option not in switches]
+    return _Alternative(connection, written_for(connection, options, variables))
+
+
+def _with_tls_switch(
+    connection: Connection,
+    service: KnownService,
+    switches: Sequence[OptionTemplate],
+    variables: Variables,
+) -> Connection:
+    """Apply `#tls` to Redis or AMQP. They have a second scheme for it, but `env(NAME)` has none."""
+    plain = schemes.built_in(service.name)
+    assert plain
+    given = read_options(switches, plain._replace(options=(TLS,)), variables)
+    is_on = (TLS.name, False) not in given
+    unsettled = (
+        reason for reason in connection.unsupported if reason.unless is not Remedy.TLS_MODE
+    )
+    return connection._replace(
+        scheme=scheme_over_tls(service.name) if is_on else service.name,
+        demands=connection.demands.with_more(Demands(Tls.VERIFIED)) if is_on else Demands(),
+        unsupported=tuple(unsettled),
+    )
+
+
+def _has_secret(connection: Connection, options: Sequence[OptionTemplate]) -> bool:
+    """Return True if the settings or the options may supply a password or a token."""
+    if connection.sources.password or connection.password_variable or connection.sentinel_password:
+        return True
+    return any(option.name in (*_PASSWORD_OPTIONS, *_TOKEN_OPTIONS) for option in options)
+
+
+def for_server(
+    server: Server,
+    options: Sequence[OptionTemplate],
+    variables: Variables,
+    validate: Validate,
+    *,
+    is_variable: bool = True,
+) -> Node:
+    """Return a target, or a group of alternatives. `is_variable` is False for a file's setting."""
+    request = _request_in(options)
+    alternatives = [
+        _alternative(server, connection, options, variables) for connection in server.connections
+    ]
+    common = tuple(pair for pair in alternatives[0].written.given if pair[0] in _COMMON)
+    match _decide(alternatives, request):
+        case LogIn():
+            no_login = None
+            if not any(map(has_login, server.connections)):
+                no_login = warnings.without_credentials(server, variables.values)
+            return _logging_in(server, alternatives, request, validate, no_login)
+        case CheckAnswer():
+            no_login = warnings.without_credentials(server, variables.values)
+            return only_answering(server, no_login, common)
+        case Withhold(reason):
+            no_login = warnings.in_doubt(server, reason, is_variable=is_variable)
+            return only_answering(server, no_login, common)
+        case Reject(reason):
+            advice = warnings.way_to_log_in(server, reason, is_variable=is_variable)
+            raise UsageError(reason.error._replace(correction=f"{advice}; keep the other options"))
+
+
+def _request_in(options: Sequence[OptionTemplate]) -> Request:
+    names = {option.name for option in options} - _COMMON
+    if not names:
+        return Request.NOTHING
+    return Request.CONNECTION if names <= _OF_CONNECTION else Request.MORE
+
+
+def _decide(
+    alternatives: list[_Alternative], request: Request
+) -> LogIn | CheckAnswer | Withhold | Reject:
+    """Return the decision from the table in the module's docstring."""
+    connections = [alternative.connection for alternative in alternatives]
+    is_inferred = any(connection.is_inferred for connection in connections)
+    if request is Request.NOTHING and is_inferred and not any(map(has_login, connections)):
+        return CheckAnswer()
+    for connection, written in alternatives:
+        if reason := doubt_about(connection, written) or _lacks_tls(connection, written):
+            return Reject(reason) if request is Request.MORE else Withhold(reason)
+    return LogIn()
+
+
+def _lacks_tls(connection: Connection, written: Target) -> Unsupported | None:
+    """Return a doubt if separate settings demand TLS, which the scheme leaves to its driver."""
+    is_demanded = connection.demands.tls >= Tls.ENCRYPTED and connection.sources.tls
+    if is_demanded and has_login(connection) and not written.scheme.has(INSECURE):
+        return doubt(f"the gate cannot apply {shown(connection.sources.tls[0])} to this server")
+    return None
+
+
+def _logging_in(
+    server: Server,
+    alternatives: list[_Alternative],
+    request: Request,
+    validate: Validate,
+    no_login: NoLogin | None,
+) -> Node:
+    """Return the targets for `LogIn`. `no_login` is set if the settings have no password."""
+    possible = {connection.scheme for connection in server.connections}
+    is_assumed = possible >= {service.name for service in USUAL_DATABASES}
+    nodes, errors = [], []
+    for found, written in alternatives:
+        connection = _outranked(found, written, request)
+        inference = Inference(
+            tuple(map(shown, connection.sources.names)),
+            _check_for(found, server),
+            assumed_product=_PRODUCTS.get(found.scheme, "") if is_assumed else "",
+            is_demanding=request is Request.MORE,
+            no_login=None if names_password(written) else no_login,
+            tls_settings=tuple(map(shown, found.sources.tls)),
+            empty_password="" if names_password(written) else shown(found.sources.empty_password),
+        )
+        try:
+            nodes.append(validate(_targets(connection, written, inference)))
+        except UsageError as error:
+            errors.append(error)
+    # If the kind of database is unknown, one kind is enough. `#table=orders` suits PostgreSQL, even
+    # if MySQL would need a database.
+    is_one_enough = any(address.is_assumed for address in server.addresses)
+    if errors and not (nodes and is_one_enough):
+        raise errors[0]
+    return _any_of(nodes)
+
+
+def _outranked(connection: Connection, written: Target, request: Request) -> Connection:
+    """Return a connection without the fields that the options replace, or that are of no use."""
+    sources = connection.sources
+    has_token = any(name in _TOKEN_OPTIONS for name, _ in written.given)
+    is_other_user = written.has(USER) and connection.user not in ("", written[USER])
+    keeps_password = not (has_token or names_password(written) or is_other_user)
+    # Without a password, a user from another setting could only fail to log in.
+    tries_login = sources.password or names_password(written) or request is Request.MORE
+    keeps_user = not (has_token or written.has(USER)) and (tries_login or not sources.user)
+    return connection._replace(
+        user=connection.user if keeps_user else "",
+        password=connection.password if keeps_password else NO_PASSWORD,
+        password_file=connection.password_file if keeps_password else "",
+        failover=_failover(connection, written),
+        sources=sources._replace(
+            user=sources.user if keeps_user else "",
+            password=sources.password if keeps_password else "",
+            database="" if written.has(DATABASE) else sources.database,
+        ),
+    )
+
+
+def _failover(connection: Connection, written: Target) -> Failover:
+    """Return which hosts a client needs. Without a driver's string, only the scheme shows that."""
+    if not connection.is_inferred:
+        return connection.failover
+    return Failover.CLUSTER if written.scheme.form is Form.HOSTS else Failover.ANY
+
+
+def _check_for(connection: Connection, server: Server) -> Check:
+    """Return whether the server must first answer a probe without credentials."""
+    service = service_named(connection.scheme)
+    if not connection.is_inferred or service is None or service.handshake_limit:
+        # MySQL greets its clients, and would count that probe as a failed login.
+        return Check.LOGIN
+    # PostgreSQL asks for the password. But it cannot be probed for ever at a port of MySQL.
+    shares_port = [other.hosts for other in server.connections].count(connection.hosts) > 1
+    return Check.LOGIN if service.negotiates_tls and not shares_port else Check.PROTOCOL_THEN_LOGIN
+
+
+def _targets(connection: Connection, written: Target, inference: Inference) -> Node:
+    def finished(target: Target) -> Target:
+        if target.password and target.has(USER):
+            # The output shows the user beside the masked password.
+            return target.without(USER).replace(user=target[USER], inference=inference)
+        return target.replace(inference=inference)
+
+    return map_leaves(targets_for(connection, written), finished)
+
+
+def without_login(
+    addresses: list[Address], no_login: NoLogin, given: Given = (), names: tuple[str, ...] = ()
+) -> Node:
+    """Return the targets of plain `auto` for some alternatives, which the settings `names` have."""
+    targets = []
+    for address in addresses:
+        product = _PRODUCTS[address.service.name] if address.service and address.is_assumed else ""
+        inference = Inference(tuple(map(shown, names)), Check.ANSWER, product, no_login=no_login)
+        for target in leaves(for_connection(connection_to(address), (), Variables({}))):
+            targets.append(target.replace(given=target.given + given, inference=inference))
+    return _any_of(targets)
+
+
+def only_answering(server: Server, no_login: NoLogin, given: Given = ()) -> Node:
+    """Return the targets of plain `auto` for a server."""
+    return without_login(server.addresses, no_login, given, server.connections[0].sources.address)
+
+
+def _any_of(nodes: Sequence[Node]) -> Node:
+    return nodes[0] if len(nodes) == 1 else group_of(GroupKind.ANY, nodes)

@@ -1,0 +1,234 @@
+"""Decide whether a setting names a backing service, and find its kind and its port."""
+
+import re
+
+from service_precheck.catalogue.lookup import BACKING_SERVICES, service_named
+from service_precheck.catalogue.rows import Category, KnownService
+from service_precheck.connections.demands import OFF, Tls
+from service_precheck.connections.kinds import Format, kind_of
+from service_precheck.discovery.settings import tls
+from service_precheck.discovery.settings.names import DRIVER_ENDINGS, Key, Meaning, key_named
+from service_precheck.discovery.settings.placeholders import has_reference
+from service_precheck.discovery.settings.values import Settings
+from service_precheck.discovery.settings.words import CATEGORIES, backing_service_in, products_in
+from service_precheck.net.addresses import read_port
+
+from .addresses import (
+    DATABASE_FILES,
+    UNEXPANDED,
+    Address,
+    Place,
+    Skip,
+    Unneeded,
+    addresses_in,
+    has_backing_scheme,
+)
+
+MAX_VALUE_LENGTH = 16_384
+_BY_PORT = {port: service for service in BACKING_SERVICES for port in service.ports}
+_BY_SHARED_PORT = {port: service for service in BACKING_SERVICES for port in service.shared_ports}
+# If nothing shows the kind of a database or its port, one of these must answer.
+USUAL_DATABASES = (_BY_PORT[5432], _BY_PORT[3306])
+_SQL_SERVER = _BY_PORT[1433]
+S3 = service_named("s3")
+_URL_WITHOUT_PORT = re.compile(r"\w+://[\w.-]+/?")
+
+
+class ServerIndex:
+    """The backing services in an application's settings. It parses each value only once."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.settings = settings
+        # The addresses, or the reason to skip the setting
+        self._parsed: dict[Key, list[Address] | str] = {}
+
+    def addresses(self, key: Key) -> list[Address]:
+        """Return the backing services in a setting, each with a port. Raises Skip."""
+        if key not in self._parsed:
+            try:
+                self._parsed[key] = _servers_in(self.settings, key)
+            except Skip as reason:
+                self._parsed[key] = str(reason)
+        parsed = self._parsed[key]
+        if isinstance(parsed, str):
+            raise Skip(parsed)
+        return parsed
+
+    def readable(self, name: str) -> list[Address]:
+        """Return the same for a setting's name, or none if the gate cannot read its value."""
+        try:
+            return self.addresses(key_named(name))
+        except Skip:
+            return []
+
+    def places(self, name: str) -> set[Place]:
+        """Return each host with its port in a setting."""
+        return {address.place for address in self.readable(name)}
+
+
+def servers_for_auto(index: ServerIndex, name: str) -> list[Address]:
+    """Return the backing services that the application seems to use, according to one setting.
+
+    Raises Skip if the setting seems to be about one, but yields none.
+    """
+    key, settings = key_named(name), index.settings
+    is_expected = key.is_address and bool(key.backing_service or key.category)
+    try:
+        # Object stores are often far away, and few applications need them to start.
+        found = [address for address in index.addresses(key) if address.service is not S3]
+    except Skip:
+        if is_expected or has_backing_scheme(settings.values[name]):
+            raise
+        return []
+    if found and key.is_no_destination:
+        raise Unneeded("its name shows that the application does not connect to it")
+    if found and is_switched_off(settings, key):
+        raise Unneeded("another setting switches it off")
+    if is_expected and not found and has_reference(settings.values[name]):
+        raise Skip(UNEXPANDED)
+    if is_expected and not found and settings.values[name]:
+        raise Skip("it is not the address of a database, cache, queue or search server")
+    return found
+
+
+def _servers_in(settings: Settings, key: Key) -> list[Address]:
+    value = settings.values[key.name]
+    if not value or key.meaning in (Meaning.CREDENTIAL, Meaning.PORT):
+        return []
+    if len(value) > MAX_VALUE_LENGTH:
+        raise Skip("its value is too long")
+    addresses = addresses_in(value)
+    if _only_resembles_address(settings, key, value):
+        return []
+    if key.says_host and _URL_WITHOUT_PORT.fullmatch(value):
+        addresses = [_with_port(settings, key, address) for address in addresses]
+    found = [server for address in addresses for server in _complete(settings, key, address)]
+    if found and key.suggests_secret and not all(map(_shows_its_kind, addresses)):
+        raise Skip("its name shows that it may contain a secret")
+    return found
+
+
+def _only_resembles_address(settings: Settings, key: Key, value: str) -> bool:
+    """Return True for `TAGS="host=web1 env=prod"`, and for `DB_CONN=postgres` beside `DB_HOST`."""
+    if key.says_host:
+        return False
+    if not key.is_address:
+        is_libpq = kind_of(value).format is Format.LIBPQ
+        return is_libpq and not re.search(r"\b(dbname|password) *=", value)
+    return bool(service_named(value.lower()) and _partners(settings, key, "host"))
+
+
+def is_switched_off(settings: Settings, key: Key) -> bool:
+    """Return True beside `REDIS_ENABLED=false` or `DB_TYPE=sqlite`."""
+    # In `MEMCACHED_LOCATION`, the last word is an ending that we do not know.
+    named = key if key.ending else key._replace(subject=key.words[:-1])
+    if any(value.lower() in OFF for value in _partners(settings, named, "enabled").values()):
+        return True
+    drivers = _partners(settings, key, *DRIVER_ENDINGS) if key.says_host else {}
+    return any("sqlite" in driver.lower() for driver in drivers.values())
+
+
+def _complete(settings: Settings, key: Key, address: Address) -> list[Address]:
+    """Return an address with its service and its port, or its alternatives, or nothing."""
+    is_bare = not (address.port or address.service or address.is_database)
+    if is_bare:
+        is_file = address.host.endswith(DATABASE_FILES) and key.meaning is not Meaning.HOST
+        if is_file or not key.is_address:
+            return []
+        address = _with_port(settings, key, address)
+    if not address.service:
+        address = _with_service(settings, key, address)
+    service = address.service
+    if address.is_http and not (service and service.serves_http):
+        return []
+    if service:
+        return [address] if address.port else _at_usual_port(settings, key, address, service)
+    if address.port:
+        return [address] if address.is_database or (key.is_address and key.category) else []
+    if address.is_database:
+        others = (_SQL_SERVER,) if address.may_be_sql_server else ()
+        return assuming(address, *USUAL_DATABASES, *others)
+    if key.category is Category.DATABASE and key.meaning is not Meaning.URL:
+        return assuming(address, *USUAL_DATABASES)
+    if key.category:
+        raise Skip("the settings show neither its port nor its protocol")
+    return []
+
+
+def _with_port(settings: Settings, key: Key, address: Address) -> Address:
+    """Return an address with the port from a setting such as `DB_PORT`. Raises Skip."""
+    for name, text in _partners(settings, key, "port", "portnumber", "hostport").items():
+        if port := read_port(text):
+            return address._replace(port=port, partners=(name,))
+        if has_reference(text):
+            raise Skip("its port is a placeholder, and the gate does not expand placeholders")
+        raise Skip("the setting for its port is not a port number")
+    return address
+
+
+def _at_usual_port(
+    settings: Settings, key: Key, address: Address, service: KnownService
+) -> list[Address]:
+    """Return an address with its service's default port, which may depend on TLS."""
+    if service is S3:
+        # Each provider has another one.
+        return []
+    tls_port = service.native.https if service.native else service.tls and service.tls.port
+    if tls_port and _expects_tls(settings, key, service):
+        return [address._replace(port=tls_port, uses_tls=True)]
+    return [address._replace(port=service.default_port)]
+
+
+def _expects_tls(settings: Settings, key: Key, service: KnownService) -> bool:
+    """Return True for `AMQP_HOST` beside `AMQP_SSL=true`, or beside `AMQP_URL=amqps://mq`."""
+    urls = _partners(settings, key, "url", "uri", "dsn").values()
+    tls_scheme = service.tls.name if service.tls else "https"
+    if any(kind_of(url).scheme == tls_scheme for url in urls):
+        return True
+    return tls.interpret(tls.settings_of(settings, key)).demands.tls >= Tls.ENCRYPTED
+
+
+def _with_service(settings: Settings, key: Key, address: Address) -> Address:
+    """Return an address with the service that the port, the name, the driver or the host shows."""
+    named = _BY_PORT.get(address.port or 0) or key.backing_service or backing_service_in(key.name)
+    if named:
+        return address._replace(service=named)
+    if address.is_database or any(word in CATEGORIES for word in key.words):
+        for name, driver in _partners(settings, key, *DRIVER_ENDINGS, "conn", "").items():
+            if services := [known for known in products_in(driver) if known in BACKING_SERVICES]:
+                return address._replace(service=services[0], partners=(*address.partners, name))
+    return address._replace(service=_service_with_two_signs(key, address))
+
+
+def _service_with_two_signs(key: Key, address: Address) -> KnownService | None:
+    """Many things have a product in their name, so a host or a shared port is not enough."""
+    by_host = backing_service_in(address.host.partition(".")[0])
+    if by_host and by_host.category is Category.QUEUE and key.category is Category.DATABASE:
+        # `DB_HOST=temporal-rw` is the database in which Temporal keeps its data.
+        by_host = None
+    by_port = _BY_SHARED_PORT.get(address.port or 0)
+    if by_host and (address.port in by_host.shared_ports or by_host in products_in(key.name)):
+        return by_host if address.port in (None, *by_host.shared_ports) else None
+    if by_port in products_in(key.name):
+        return by_port
+    return (by_host or by_port) if key.category or address.is_database else None
+
+
+def _partners(settings: Settings, key: Key, *endings: str) -> dict[str, str]:
+    """Return the settings for the same connection that have one of these endings, and a value."""
+    names = settings.named(start + ending for start in key.connections for ending in endings)
+    return {name: settings.values[name] for name in names if settings.values[name]}
+
+
+def _shows_its_kind(address: Address) -> bool:
+    """Return True if a value names a server even without its setting's name, unlike a password."""
+    has_known_port = address.port in _BY_PORT or address.port in _BY_SHARED_PORT
+    return bool(address.service) or address.is_database or address.is_http or has_known_port
+
+
+def assuming(address: Address, *services: KnownService) -> list[Address]:
+    """Return an alternative for each service, at the address's port or else at the default."""
+    return [
+        address._replace(service=known, port=address.port or known.default_port, is_assumed=True)
+        for known in services
+    ]

@@ -1,0 +1,142 @@
+"""Search the settings for servers, except for those that the user or the pod rules out."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable
+from fnmatch import fnmatchcase
+from typing import NamedTuple
+
+from service_precheck.catalogue.lookup import service_named
+from service_precheck.connections.connection import Connection
+from service_precheck.connections.demands import Demands, Tls
+from service_precheck.connections.hosts import Host
+from service_precheck.discovery.settings.values import shown
+from service_precheck.net.addresses import host_port, is_address
+
+from .addresses import MAX_ALTERNATIVES, Address, Place, Replaced, Skip, Unneeded
+from .index import ServerIndex, servers_for_auto
+
+MAX_TARGETS = 50
+_CACHES = ("redis", "sentinel", "memcached")
+
+
+class Guess(NamedTuple):
+    """Some addresses of which one must answer, and the settings that name them."""
+
+    addresses: list[Address]
+    settings: tuple[str, ...]
+
+    @property
+    def places(self) -> set[Place]:
+        """Each host with its port."""
+        return {address.place for address in self.addresses}
+
+    @property
+    def is_cache(self) -> bool:
+        """True for Redis, its sentinels and Memcached."""
+        service = self.addresses[0].service
+        return service is not None and service.name in _CACHES
+
+
+class Findings(NamedTuple):
+    """The guesses, and the reason for each skipped setting."""
+
+    guesses: list[Guess]
+    skipped: dict[str, Skip]
+
+
+def search(
+    index: ServerIndex,
+    ignored: tuple[str, ...],
+    explicit: Collection[Place | str],
+    pod: Collection[str] | None,
+) -> Findings:
+    """Return the backing services in some settings. This raises no errors.
+
+    `ignored` has the patterns of `#ignore=`, and `explicit` the hosts with their ports, or the
+    settings, that written targets replace. `pod` has the name and the addresses of the
+    application's pod, or is None outside one.
+    """
+    guesses: list[Guess] = []
+    skipped = {}
+    for name in sorted(index.settings.values):
+        try:
+            for addresses in _by_server(servers_for_auto(index, name)):
+                guess = Guess(_wanted(name, addresses, ignored, pod), (name,))
+                if shown(name) in explicit or not guess.places.isdisjoint(explicit):
+                    raise Replaced("an explicit target replaces it")
+                _add(guess, guesses)
+        except Skip as reason:
+            skipped[shown(name)] = reason
+    return Findings(guesses, skipped)
+
+
+def _by_server(addresses: list[Address]) -> Iterable[list[Address]]:
+    """Group the addresses that are alternatives. A value may also name unrelated servers."""
+    groups = defaultdict(list)
+    for address in dict.fromkeys(addresses):
+        groups[address.option, None if address.is_assumed else address.service].append(address)
+    return groups.values()
+
+
+def _wanted(
+    name: str, addresses: list[Address], ignored: tuple[str, ...], pod: Collection[str] | None
+) -> list[Address]:
+    """Return the alternatives that the gate should probe. Raises Skip if there are none."""
+    wanted = [address for address in addresses if not _is_ignored(name, address, ignored)]
+    if not wanted:
+        raise Unneeded("#ignore= drops it")
+    for host in (address.host for address in wanted):
+        if host in ("0.0.0.0", "::"):
+            raise Unneeded("it is an address to listen on")
+        if pod is not None and (is_loopback(host) or host in pod or host.partition(".")[0] in pod):
+            raise Skip("it names this pod")
+    return wanted[:MAX_ALTERNATIVES]
+
+
+def _is_ignored(name: str, address: Address, patterns: tuple[str, ...]) -> bool:
+    texts = (name.lower(), address.host, host_port(address.host, address.port or 0))
+    # In a pattern, brackets enclose an IPv6 address, not a set of characters.
+    globs = (pattern.lower().replace("[", "[[]") for pattern in patterns)
+    return any(fnmatchcase(text, glob) for glob in globs for text in texts)
+
+
+def is_loopback(host: str) -> bool:
+    """Return True for `localhost` and its addresses."""
+    if is_address(host):
+        return host == "::1" or host.startswith("127.")
+    return host.removesuffix(".") == "localhost"
+
+
+def _add(guess: Guess, guesses: list[Guess]) -> None:
+    """Add a guess, or merge it with one for the same server. Raises Skip if there are too many."""
+    for position, other in enumerate(guesses):
+        if guess.places <= other.places or other.places <= guess.places:
+            better = min(other, guess, key=_vagueness)
+            guesses[position] = Guess(better.addresses, other.settings + guess.settings)
+            return
+    if sum(len(other.addresses) for other in (*guesses, guess)) > MAX_TARGETS:
+        raise Skip(f"auto checks at most {MAX_TARGETS} addresses")
+    guesses.append(guess)
+
+
+def _vagueness(guess: Guess) -> tuple[int, bool]:
+    return len(guess.places), guess.addresses[0].service is None
+
+
+def connection_to(address: Address) -> Connection:
+    """Return the connection without credentials whose probe proves the most about an address."""
+    hosts, service = (Host(address.host, address.port),), address.service
+    # The probe sends no secret, so it need not know who receives it.
+    tls = Demands(Tls.ENCRYPTED)
+    # Several applications may share such an address, and `/` may lead to the one that waits.
+    may_be_shared = address.has_path and address.port in (80, 443)
+    if service and service.serves_http and not service.probe and not may_be_shared:
+        # A proxy in front of it would keep a connection open, even without a server.
+        service = service_named("http")
+    if service is None or not service.probe or address.is_native_port:
+        return Connection("tls", hosts, demands=tls) if address.uses_tls else Connection("", hosts)
+    if address.is_srv and not is_address(address.host):
+        return Connection(service.name, (Host(address.host),), demands=tls, is_srv=True)
+    if not address.uses_tls or service.negotiates_tls:
+        return Connection(service.name, hosts)
+    return Connection(service.tls.name if service.tls else service.name, hosts, demands=tls)

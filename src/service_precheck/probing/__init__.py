@@ -1,0 +1,1 @@
+"""What all probes share: how to connect to a target, and how to try its hosts."""

@@ -1,0 +1,212 @@
+"""The verdict on each tool's table, also in states that the tests with real tools do not reach.
+
+SQLite holds the tables, and runs the gate's own queries.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Collection
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from service_precheck import reading
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict, ready
+from service_precheck.migrations.check import check_migrations
+from service_precheck.migrations.tools import TOOLS
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.sql import Row
+from service_precheck.targets.target import Target
+
+FLYWAY = "flyway_schema_history (installed_rank, version, type, success)"
+LIQUIBASE = "DATABASECHANGELOG (ORDEREXECUTED, ID, FILENAME, AUTHOR, EXECTYPE)"
+PRISMA = "_prisma_migrations (started_at, migration_name, finished_at, rolled_back_at, logs)"
+GOLANG = "schema_migrations (version, dirty)"
+RAILS = "schema_migrations (version)"
+DJANGO = "django_migrations (id, app, name)"
+ALEMBIC = "alembic_version (version_num)"
+TOOL_OF = {
+    FLYWAY: "flyway",
+    LIQUIBASE: "liquibase",
+    PRISMA: "prisma",
+    GOLANG: "golang-migrate",
+    DJANGO: "django",
+}
+
+
+class SqliteSession:
+    peer = "db"
+    missing_table_hint = ""
+
+    def __init__(self, connection: sqlite3.Connection) -> None:
+        self._connection = connection
+
+    def list_columns(self, schema: str, tables: Collection[str]) -> list[Row]:
+        columns = "sqlite_master t, pragma_table_info(t.name) c"
+        rows = self.select(f"SELECT 'main', t.name, c.name, 1, 1, 1 FROM {columns}", "")
+        return [row for row in rows if str(row[1]).lower() in tables]
+
+    def quoted(self, schema: str, table: str) -> str:
+        return table
+
+    def denied(self, schema: str, table: str) -> NotReady:
+        raise AssertionError("SQLite has no privileges")
+
+    def select(self, query: str, table: str) -> list[Row]:
+        rows = self._connection.execute(query)
+        return [tuple(None if value is None else str(value) for value in row) for row in rows]
+
+
+def verdict(options: str, tables: dict[str, str]) -> Verdict:
+    """Return the verdict on a database whose tables have these VALUES."""
+    target = reading.parse(f"postgresql://app@db/shop{options}")
+    assert isinstance(target, Target)
+    with closing(sqlite3.connect(":memory:")) as connection:
+        for table, rows in tables.items():
+            connection.executescript(f"CREATE TABLE {table}; INSERT INTO {table} VALUES {rows}")
+        try:
+            return ready(check_migrations(target, SqliteSession(connection), Attempt(0, Shared())))
+        except NotReady as error:
+            return error.verdict
+
+
+def verdict_on(migration: str, table: str, rows: str) -> Verdict:
+    """Return the verdict on a migration of the tool that owns a table, or else of Rails."""
+    tool = TOOL_OF.get(table, "rails")
+    return verdict(f"#migration-tool={tool}#migration={migration}", {table: rows})
+
+
+@pytest.mark.parametrize(
+    ("table", "rows", "migration"),
+    [
+        (FLYWAY, "(1, '001.10', 'SQL', 1)", "1_10.0"),
+        (FLYWAY, "(1, '10', 'BASELINE', 1)", "9.5"),
+        (FLYWAY, "(1, '9', 'SQL', 1), (2, '9', 'DELETE', 1), (3, '10', 'SQL', 0)", "9"),
+        (FLYWAY, "(3, '9', 'SQL', 1), (2, '9', 'UNDO_SQL', 1), (1, '9', 'SQL', 1)", "9"),
+        (LIQUIBASE, "(1, '1', 'a.xml', 'ann', 'MARK_RAN')", "a.xml::1::ann"),
+        (PRISMA, "(1, 'a', NULL, 2, 'error'), (3, 'a', 4, NULL, NULL)", "a"),
+        (GOLANG, "(10, 1)", "009"),
+        (RAILS, "('10'), ('9')", "009"),
+    ],
+)
+def test_succeeded(table: str, rows: str, migration: str) -> None:
+    """A migration has succeeded in any spelling of its id, whatever came later."""
+    assert verdict_on(migration, table, rows).ready
+
+
+@pytest.mark.parametrize(
+    ("table", "rows", "migration", "seen"),
+    [
+        (FLYWAY, "(1, '9', 'BASELINE', 1), (2, NULL, 'SQL', 1)", "10", "at 9, needs 10"),
+        (FLYWAY, "(1, '1.10', 'SQL', 1)", "1.1", "at 1.10, needs 1.1"),
+        (FLYWAY, "(0, '0', 'SCHEMA', 1)", "0", "has applied nothing"),
+        (FLYWAY, "(1, '9', 'SQL', 1), (2, '9', 'UNDO_SQL', 1)", "9", "has applied nothing"),
+        (FLYWAY, "(1, '9', 'SQL_BASELINE', 0)", "8", "9 has failed"),
+        (LIQUIBASE, "(1, '1', 'a.xml', 'ann', 'EXECUTED')", "b.xml::1::ann", "needs b.xml"),
+        (PRISMA, "(1, 'a', NULL, NULL, NULL)", "a", "a is running"),
+        (PRISMA, "(1, 'a', NULL, NULL, 'error')", "b", "a has failed"),
+        (GOLANG, "(10, 1)", "10", "10 is running or has failed"),
+        (GOLANG, "(-1, 1)", "0", "has applied nothing"),
+        (RAILS, "('9'), ('11')", "10", "at 11, needs 10"),
+        ("schema_migrations (version, success)", "(10, 0)", "10", "not with the columns"),
+        (DJANGO, "(1, 'shop', 'a'), (2, 'auth', 'b')", "shop.b", "at shop.a, needs shop.b"),
+        (DJANGO, "(1, 'shop', '02'), (2, 'shop', '01_all')", "shop.03_c", "at shop.02,"),
+        (DJANGO, "(1, 'auth', 'a')", "shop.a", "nothing for the app shop, needs shop.a"),
+    ],
+)
+def test_not_succeeded(table: str, rows: str, migration: str, seen: str) -> None:
+    """Neither an unfinished row nor another migration's row counts. The gate keeps waiting."""
+    found = verdict_on(migration, table, rows)
+    assert found.cause in ("migration-pending", "migration-failed")
+    assert seen in found.seen
+    assert not found.final
+
+
+@pytest.mark.parametrize(
+    ("rows", "is_ready"),
+    [
+        ("(1, '20', 'SQL_BASELINE', 1)", True),
+        ("(1, '12', 'SQL', 1), (2, '21', 'SQL', 1)", True),
+        ("(1, '12', 'SQL', 1), (2, '21', 'SQL', 0)", False),
+        ("(1, '12', 'SQL', 1)", False),
+    ],
+)
+def test_a_release_with_only_a_baseline(rows: str, is_ready: bool, tmp_path: Path) -> None:
+    """An upgraded database never gets the baseline's row, so a later migration also counts."""
+    (tmp_path / "B20__all.sql").touch()
+    assert verdict(f"#migration-dir={tmp_path}", {FLYWAY: rows}).ready == is_ready
+
+
+def test_several_tables() -> None:
+    """The table of another tool does not count."""
+    tables = {FLYWAY: "(1, '9', 'SQL', 1)", GOLANG: "(99, 0)", "own (version)": "(10)"}
+    assert not verdict("#migration=10#migration-tool=flyway", tables).ready
+    assert not verdict("#migration=99#migration-tool=rails", tables).ready
+    assert verdict("#migration=10#migration-tool=golang-migrate", tables).ready
+    assert verdict("#migration=10#migration-tool=rails#migration-table=own", tables).ready
+
+
+@pytest.mark.parametrize(
+    ("table", "rows", "short_id", "full_id"),
+    [
+        (DJANGO, "(1, 'shop', '0006_a_b')", "shop.0006_a", "shop.0006_a_b"),
+        (PRISMA, "(1, '2026_a_b', 2, NULL, NULL)", "2026_a", "2026_a_b"),
+        (LIQUIBASE, "(1, '1', 'db/a.xml', 'bo', 'EXECUTED')", "a.xml::1::bo", "db/a.xml::1::bo"),
+    ],
+)
+def test_a_shortened_id(table: str, rows: str, short_id: str, full_id: str) -> None:
+    """Two ids may start alike, so the gate waits. It shows the full id at once."""
+    found = verdict_on(short_id, table, rows)
+    assert not found.ready
+    assert found.urgent_hint.endswith(f"#migration={full_id}")
+    assert verdict_on(full_id, table, rows).ready
+
+
+def test_another_tool_with_the_same_names(tmp_path: Path) -> None:
+    """Pop's files and table are named like golang-migrate's. The table is not called missing."""
+    (tmp_path / "10_notes.up.sql").touch()
+    found = verdict(f"#migration-dir={tmp_path}", {RAILS: "('10')"})
+    assert "schema_migrations, but not with the columns of golang-migrate" in found.seen
+    assert "#column=" in found.urgent_hint
+
+
+@pytest.mark.parametrize(
+    ("current", "opens_with"),
+    [
+        ("a2 b2", ["ready", "wait"]),
+        ("a2 b2 later", ["ready", "wait"]),
+        ("a2 later", ["ready"]),
+        ("later", ["ready"]),
+        ("a2", []),
+        ("a2 b1", []),
+        ("b1 later", []),
+        ("removed b2", []),
+    ],
+)
+def test_alembic(current: str, opens_with: list[str], tmp_path: Path) -> None:
+    """An unknown revision opens the gate only by choice, and never if a branch is surely behind."""
+    for name, parent in {"a1": "removed", "a2": "a1", "b1": None, "b2": "b1"}.items():
+        (tmp_path / f"{name}.py").write_text(f"revision = {name!r}\ndown_revision = {parent!r}")
+    rows = ", ".join(f"('{name}')" for name in current.split())
+    for choice in ("ready", "wait"):
+        found = verdict(f"#migration-dir={tmp_path}#on-unknown-revision={choice}", {ALEMBIC: rows})
+        assert found.ready == (choice in opens_with)
+
+
+_VALUES = st.none() | st.sampled_from(["t", "1", "0", "BASELINE", "²", "9" * 5000]) | st.text("._a")
+
+
+@pytest.mark.slow
+@given(st.lists(st.tuples(*[_VALUES] * 5)))
+def test_nonsense_in_a_table(rows: list[Row]) -> None:
+    """No value makes a history crash, or include a migration that it does not name."""
+    for tool in TOOLS:
+        if tool.history:
+            history = tool.history(row[: len(tool.values)] for row in rows)
+            assert not history.includes(tool.example_id)
+            assert history.latest(tool.example_id) != tool.example_id
