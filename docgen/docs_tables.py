@@ -44,7 +44,7 @@ from service_precheck.cli import (
 from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
 from service_precheck.targets import auto
-from service_precheck.targets.target import AnyOption
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.values import FLAG
 
 if TYPE_CHECKING:

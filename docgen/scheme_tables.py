@@ -24,11 +24,12 @@ from service_precheck.core.runtime import Runtime
 from service_precheck.migrations.needs import MIGRATION_OPTIONS
 from service_precheck.migrations.tools import TOOLS
 from service_precheck.targets import schemes
+from service_precheck.targets.common_options import COMMON
 from service_precheck.targets.groups import GROUP_OPTIONS
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.options import security
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.security import AWS_IAM, AWS_REGION
-from service_precheck.targets.target import COMMON, AnyOption
 from service_precheck.targets.values import FLAG, write_duration
 
 if TYPE_CHECKING:

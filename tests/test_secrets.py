@@ -34,8 +34,9 @@ from service_precheck.net.connect import connect
 from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.reading import parse
 from service_precheck.targets import schemes
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.options.security import PASSWORD_OPTIONS
-from service_precheck.targets.target import AnyOption, Form, Scheme
+from service_precheck.targets.target import Form, Scheme
 from service_precheck.targets.values import VARIABLE
 from tests.protocols.grpc.scripted import Scripted, status
 

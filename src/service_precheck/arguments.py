@@ -14,7 +14,7 @@ from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageE
 from service_precheck.core.runtime import Runtime
 from service_precheck.targets.advice.foreign_syntax import Operand, option_advice
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import AnyOption, Option
+from service_precheck.targets.option import AnyOption, Option
 from service_precheck.targets.values import DURATION, FLAG, PATH, choice
 
 GATE = "service-precheck"

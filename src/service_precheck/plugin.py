@@ -30,6 +30,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.stream import Stream
 from service_precheck.probing.connections import connect
+from service_precheck.targets.option import Option
 from service_precheck.targets.options.credentials import password
 from service_precheck.targets.options.security import (
     CREDENTIAL_OPTIONS,
@@ -40,7 +41,7 @@ from service_precheck.targets.options.security import (
     check_credentials,
     check_tls_choice,
 )
-from service_precheck.targets.target import Form, Option, Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 from service_precheck.targets.values import (
     COUNT,
     DURATION,

@@ -14,12 +14,14 @@ from service_precheck.system.environment import HAS_UNIX_SOCKETS
 from service_precheck.targets import app_image
 from service_precheck.targets.building.tree import Builder, Validate
 from service_precheck.targets.building.variables import Variables
+from service_precheck.targets.common_options import NAME
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, map_leaves
 from service_precheck.targets.masking import redacted
+from service_precheck.targets.option import Given
 from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK, UNIX_SOCKET
 from service_precheck.targets.syntax.reader import read_template
 from service_precheck.targets.syntax.template import TargetTemplate
-from service_precheck.targets.target import MAX_TARGET_LENGTH, NAME, Given, Target
+from service_precheck.targets.target import MAX_TARGET_LENGTH, Target
 
 MAX_TARGETS = 10_000
 MAX_ERRORS = 100

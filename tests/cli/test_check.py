@@ -15,7 +15,7 @@ from harness.fixtures import Enter
 from harness.names import ScriptedDNS
 from harness.process import CLI, Finished, Gate, call, run
 from harness.sockets import Server, close, hang, say
-from service_precheck.targets.target import quoted
+from service_precheck.targets.spelling import quoted
 
 # A server that speaks first is ready at once, so that no real time has to pass.
 GREET = say(b"hello\n")

@@ -20,7 +20,7 @@ from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.cli import gate as cli
 from service_precheck.core import remedies
 from service_precheck.targets import schemes
-from service_precheck.targets.target import COMMON
+from service_precheck.targets.common_options import COMMON
 from tests.cli.completing import choices
 
 pytestmark = pytest.mark.slow

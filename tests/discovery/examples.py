@@ -1,8 +1,9 @@
 """An application's settings as one line of text, and the targets that the gate builds from them."""
 
 from service_precheck.reading import expanded, parse_all
+from service_precheck.targets.common_options import ON_TIMEOUT, TIMEOUT
 from service_precheck.targets.groups import Node, leaves
-from service_precheck.targets.target import ON_TIMEOUT, TIMEOUT, Target
+from service_precheck.targets.target import Target
 
 LOGIN = "DB_USER=app | DB_PASSWORD=pw | DB_NAME=shop"
 PG = f"DB_HOST=db | DB_PORT=5432 | {LOGIN}"

@@ -21,7 +21,7 @@ from service_precheck import Monitor, WaitTimeout, check, wait, wait_async
 from service_precheck.auto import found_targets
 from service_precheck.cli import gate
 from service_precheck.library import look, parsed
-from service_precheck.targets.target import TIMEOUT
+from service_precheck.targets.common_options import TIMEOUT
 from tests.monitor.running import until
 from tests.protocols.mysql.scripted import error
 

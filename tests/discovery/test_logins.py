@@ -9,7 +9,7 @@ from bench.logins import FORMS, results
 from harness.process import call
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.groups import leaves, may_start_without
-from service_precheck.targets.target import Check
+from service_precheck.targets.inference import Check
 from tests.discovery.examples import (
     LOGIN,
     PG,

@@ -8,8 +8,8 @@ from service_precheck.auto.found_targets import Discovery, discover
 from service_precheck.discovery.servers.search import MAX_TARGETS
 from service_precheck.reading import parse
 from service_precheck.targets import auto
+from service_precheck.targets.common_options import TIMEOUT
 from service_precheck.targets.groups import Group, leaves, may_start_without
-from service_precheck.targets.target import TIMEOUT
 
 POD = ("shop-0", "10.1.0.7")
 

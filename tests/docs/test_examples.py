@@ -22,8 +22,8 @@ from service_precheck.cli import monitor
 from service_precheck.cli.gate import understand
 from service_precheck.cli.sources import Request
 from service_precheck.core.project import DEFAULT_IMAGE
+from service_precheck.targets.common_options import ON_LOST
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.target import ON_LOST
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples"

@@ -15,7 +15,7 @@ from service_precheck import reading
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError, suggestion
 from service_precheck.targets import schemes
-from service_precheck.targets.target import COMMON
+from service_precheck.targets.common_options import COMMON
 
 TARGETS = DOCS / "reference/targets.md"
 AWS = DOCS / "guides/aws.md"

@@ -32,8 +32,9 @@ from service_precheck.reading import parse_all
 from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import Group
+from service_precheck.targets.option import Option
 from service_precheck.targets.options.security import ON_AUTH_REFUSED, PASSWORD_ENV
-from service_precheck.targets.target import Form, Option, Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 from service_precheck.targets.values import TEXT
 
 if TYPE_CHECKING:

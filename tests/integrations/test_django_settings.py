@@ -24,9 +24,9 @@ from service_precheck.integrations.django.services import cache_connections
 from service_precheck.protocols.redis.options import SENTINEL_PASSWORD
 from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
+from service_precheck.targets.common_options import OPTIONAL, RUNBOOK
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.options.readiness import ROLE
-from service_precheck.targets.target import OPTIONAL, RUNBOOK
 
 Settings = dict[str, Any]
 SECRET = "kettle-of-fish"

@@ -21,7 +21,7 @@ from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError
 from service_precheck.core.project import VERSION
 from service_precheck.targets.advice.foreign_syntax import _FOREIGN_OPTIONS
-from service_precheck.targets.target import AnyOption
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.values import FLAG
 
 READY = "localhost"

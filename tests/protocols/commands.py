@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from service_precheck.targets.target import quoted
+from service_precheck.targets.spelling import quoted
 
 
 def command(*words: str) -> str:

@@ -20,18 +20,10 @@ from service_precheck.core.verdict import ready
 from service_precheck.reading import lines, parse, parse_all
 from service_precheck.targets import schemes, values
 from service_precheck.targets.building.group_rules import can_be_gone, repeated
+from service_precheck.targets.common_options import COMMON, NAME, OUTERMOST, SUCCESSES, TIMEOUT
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
-from service_precheck.targets.target import (
-    COMMON,
-    NAME,
-    OUTERMOST,
-    SUCCESSES,
-    TIMEOUT,
-    AnyOption,
-    Form,
-    Scheme,
-    Target,
-)
+from service_precheck.targets.option import AnyOption
+from service_precheck.targets.target import Form, Scheme, Target
 
 
 def load(name: str) -> Scheme:

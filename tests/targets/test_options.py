@@ -18,9 +18,11 @@ from service_precheck.core.secrets import Password
 from service_precheck.core.text import seconds
 from service_precheck.protocols.dns import EXPECT
 from service_precheck.targets import schemes, values
+from service_precheck.targets.common_options import COMMON, TIMEOUT
 from service_precheck.targets.options.dns import ABSOLUTE, TYPE
 from service_precheck.targets.options.readiness import MIN
-from service_precheck.targets.target import COMMON, TIMEOUT, Scheme, Target, quoted
+from service_precheck.targets.spelling import quoted
+from service_precheck.targets.target import Scheme, Target
 from service_precheck.targets.values import ValueKind, choice, read_duration, write_duration
 
 

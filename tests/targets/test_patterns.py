@@ -10,7 +10,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.protocols.postgresql.options import QUERY
 from service_precheck.reading import parse_all
 from service_precheck.targets.groups import as_member, leaves
-from service_precheck.targets.target import quoted
+from service_precheck.targets.spelling import quoted
 
 START = "select 1 from v where n "
 

@@ -16,8 +16,9 @@ from service_precheck.probing import connections
 from service_precheck.reading import parse
 from service_precheck.system import clock
 from service_precheck.targets import schemes
+from service_precheck.targets.option import AnyOption, Option
 from service_precheck.targets.options import security
-from service_precheck.targets.target import AnyOption, Form, Option, Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 from service_precheck.targets.values import TEXT
 
 

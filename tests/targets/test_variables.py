@@ -10,8 +10,9 @@ from service_precheck.core.errors import UsageError
 from service_precheck.core.secrets import Secrets, printable
 from service_precheck.protocols.exec import ARG
 from service_precheck.reading import lines, parse_all
+from service_precheck.targets.common_options import NAME, OPTIONAL
 from service_precheck.targets.groups import Group, leaves
-from service_precheck.targets.target import NAME, OPTIONAL, Target
+from service_precheck.targets.target import Target
 
 ODD = "a#b@c,d%e)f:g/h?i&j$(HOST) env(HOST) ${PORT}"
 VALUES = {

@@ -34,10 +34,11 @@ from service_precheck.net.stream import MESH_SETTLE_SECONDS, PROXY_HINT, SETTLE_
 from service_precheck.net.unexpected import TLS_RECORDS
 from service_precheck.system import clock
 from service_precheck.targets import schemes
+from service_precheck.targets.common_options import ATTEMPT_TIMEOUT
 from service_precheck.targets.handshakes import aborted_handshake_hint
 from service_precheck.targets.options.readiness import SRV
 from service_precheck.targets.options.security import INSECURE, NO_LOGIN
-from service_precheck.targets.target import ATTEMPT_TIMEOUT, SECOND_TRY_SECONDS, Target
+from service_precheck.targets.target import SECOND_TRY_SECONDS, Target
 
 from .found_targets import ignoring, over_tls
 

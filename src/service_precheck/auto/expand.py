@@ -12,9 +12,9 @@ from service_precheck.system import threads
 from service_precheck.system.environment import detect_runtime
 from service_precheck.system.files import read_bytes
 from service_precheck.targets.auto import FILE, REQUIRED, merged
+from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Group, is_auto
 from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
-from service_precheck.targets.target import OPTIONAL
 
 from .found_targets import Discovery, discover, settings_behind
 

@@ -25,18 +25,13 @@ from service_precheck.net.addresses import one_spelling
 from service_precheck.targets.auto import IGNORE, LOGIN, REQUIRED
 from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
+from service_precheck.targets.common_options import INTERVAL, ON_TIMEOUT, OPTIONAL, TIMEOUT
 from service_precheck.targets.groups import Node, is_auto, leaves, map_leaves
+from service_precheck.targets.inference import NoLogin
+from service_precheck.targets.option import Given
+from service_precheck.targets.spelling import quoted
 from service_precheck.targets.syntax.template import Phrase, TargetTemplate
-from service_precheck.targets.target import (
-    INTERVAL,
-    ON_TIMEOUT,
-    OPTIONAL,
-    TIMEOUT,
-    Given,
-    NoLogin,
-    Target,
-    quoted,
-)
+from service_precheck.targets.target import Target
 
 from . import login_targets, warnings
 

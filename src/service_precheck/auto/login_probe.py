@@ -42,6 +42,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.probing import login_fallback
 from service_precheck.targets.handshakes import aborted_handshake_hint
+from service_precheck.targets.inference import Check, Inference, NoLogin
 from service_precheck.targets.options.readiness import MAX_LAG, ROLE
 from service_precheck.targets.options.security import (
     CERT,
@@ -50,7 +51,7 @@ from service_precheck.targets.options.security import (
     cert_key_option,
     wants_tls,
 )
-from service_precheck.targets.target import Check, Inference, NoLogin, Target
+from service_precheck.targets.target import Target
 
 from . import anonymous_probe
 from .anonymous_probe import Peer, Speaks

@@ -46,7 +46,10 @@ from service_precheck.targets.building.single import (
 )
 from service_precheck.targets.building.tree import Validate
 from service_precheck.targets.building.variables import Variables
+from service_precheck.targets.common_options import COMMON
 from service_precheck.targets.groups import GroupKind, Node, leaves, map_leaves
+from service_precheck.targets.inference import Check, Inference, NoLogin
+from service_precheck.targets.option import Given
 from service_precheck.targets.options.readiness import DATABASE
 from service_precheck.targets.options.security import (
     CA,
@@ -58,7 +61,7 @@ from service_precheck.targets.options.security import (
     USER,
 )
 from service_precheck.targets.syntax.template import OptionTemplate, TargetTemplate
-from service_precheck.targets.target import COMMON, Check, Form, Given, Inference, NoLogin, Target
+from service_precheck.targets.target import Form, Target
 
 from . import warnings
 

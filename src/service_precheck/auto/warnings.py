@@ -16,8 +16,8 @@ from service_precheck.discovery.settings.values import shown
 from service_precheck.discovery.settings.words import CATEGORIES, products_in, words_in
 from service_precheck.net.addresses import host_port
 from service_precheck.targets import schemes
+from service_precheck.targets.inference import NoLogin
 from service_precheck.targets.options.security import LOGIN, PASSWORD_ENV
-from service_precheck.targets.target import NoLogin
 
 NOT_REQUESTED = NoLogin("auto has no #login")
 _WHOLE_LOGIN = "#user=env(USER_VARIABLE)#password-env=PASSWORD_VARIABLE"

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from service_precheck.arguments import FROM
 from service_precheck.library import check_all
 from service_precheck.report import output, results
-from service_precheck.targets.target import Option
+from service_precheck.targets.option import Option
 from service_precheck.targets.values import choice
 
 from .syntax import Syntax

@@ -17,7 +17,9 @@ import argcomplete
 from service_precheck.arguments import FROM, GATE, SUBCOMMANDS
 from service_precheck.core.errors import invalid
 from service_precheck.targets import schemes
-from service_precheck.targets.target import COMMON, AnyOption, Form
+from service_precheck.targets.common_options import COMMON
+from service_precheck.targets.option import AnyOption
+from service_precheck.targets.target import Form
 from service_precheck.targets.values import FLAG, PATH
 
 from . import subcommands

@@ -13,7 +13,7 @@ from service_precheck.report.explanation import explained, explained_auto
 from service_precheck.targets.auto import merged
 from service_precheck.targets.groups import is_auto
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import Option
+from service_precheck.targets.option import Option
 from service_precheck.targets.values import PATH
 
 from .syntax import Syntax

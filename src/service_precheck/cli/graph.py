@@ -12,7 +12,7 @@ from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.graph.namespace import with_likely_namespace
 from service_precheck.stack.inputs.schema_errors import wrong_fields
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.targets.target import Option
+from service_precheck.targets.option import Option
 from service_precheck.targets.values import ValueKind, choice
 
 from .printing import print_error

@@ -17,9 +17,11 @@ from service_precheck.report.help_pages import Use
 from service_precheck.system.environment import detect_runtime
 from service_precheck.targets import auto, schemes
 from service_precheck.targets.advice.foreign_schemes import our_scheme
+from service_precheck.targets.common_options import COMMON
 from service_precheck.targets.groups import AUTO
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import COMMON, Option, Scheme
+from service_precheck.targets.option import Option
+from service_precheck.targets.target import Scheme
 from service_precheck.targets.values import choice
 
 from . import gate, subcommands

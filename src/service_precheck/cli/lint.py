@@ -16,7 +16,7 @@ from service_precheck.stack.lint.output.report import MAX_LINE_LENGTH, LintRepor
 from service_precheck.stack.lint.output.sarif import sarif
 from service_precheck.stack.lint.output.skipped import skip_notes
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import Option
+from service_precheck.targets.option import Option
 from service_precheck.targets.values import FLAG, PATH, choice
 
 from .printing import print_error

@@ -23,7 +23,7 @@ from service_precheck.monitor.settings import MonitorSettings, Site
 from service_precheck.net.addresses import host_port, is_address
 from service_precheck.report import output
 from service_precheck.system import cleanup, signals
-from service_precheck.targets.target import Option
+from service_precheck.targets.option import Option
 from service_precheck.targets.values import DURATION, PORT, ValueKind
 
 from .syntax import Syntax

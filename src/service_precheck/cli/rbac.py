@@ -23,7 +23,8 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.kube.options import CONTEXT, KUBECONFIG, Spec
 from service_precheck.system import clock, extras
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.option import Option
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import ValueKind
 
 from .printing import print_error

@@ -19,7 +19,7 @@ from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.advice.foreign_syntax import Operand
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import Option
+from service_precheck.targets.option import Option
 from service_precheck.targets.values import FLAG, PATH, TEXT
 
 from .printing import print_error

@@ -17,7 +17,7 @@ from service_precheck.core.text import escaped
 from service_precheck.reading import expanded
 from service_precheck.system.environment import command_name
 from service_precheck.targets.groups import AUTO, Group, leaves, settings_used
-from service_precheck.targets.target import AnyOption
+from service_precheck.targets.option import AnyOption
 
 from .printing import print_error
 from .sources import Request, read_request

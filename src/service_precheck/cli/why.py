@@ -15,7 +15,7 @@ from service_precheck.stack.why.answer.answer import Conclusion
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.search.question import RELEASE_KINDS
 from service_precheck.stack.why.search.search import why
-from service_precheck.targets.target import Option
+from service_precheck.targets.option import Option
 from service_precheck.targets.values import FLAG, PATH, TEXT, ValueKind, choice
 
 from .syntax import Syntax

@@ -5,6 +5,7 @@ from __future__ import annotations
 from enum import Enum, auto
 from typing import Final
 
+from service_precheck.targets.common_options import INTERVAL, SUCCESSES, TIMEOUT
 from service_precheck.targets.groups import Group
 from service_precheck.targets.options.readiness import SETTLE
 from service_precheck.targets.options.security import (
@@ -13,7 +14,7 @@ from service_precheck.targets.options.security import (
     METADATA_FILE,
     cert_key_option,
 )
-from service_precheck.targets.target import INTERVAL, SUCCESSES, TIMEOUT, Target
+from service_precheck.targets.target import Target
 
 
 class Value(Enum):

@@ -15,8 +15,9 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.port_poll import PortPolls
 from service_precheck.system import clock
+from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Group, GroupKind, may_start_without
-from service_precheck.targets.target import OPTIONAL, Target
+from service_precheck.targets.target import Target
 
 from . import products
 from .plan import LeafPlan, NodePlan, Value

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.core.project import documentation
+from service_precheck.targets.option import Option
 from service_precheck.targets.options.schema import MIGRATION, MIGRATION_DIR
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import ValueKind, choice
 
 from .tools import BY_NAME, MigrationTool

@@ -16,17 +16,11 @@ from service_precheck.net.addresses import is_address
 from service_precheck.reading import TARGETS_VARIABLE, expanded, lines, parse_all
 from service_precheck.system import clock, prefork
 from service_precheck.system.environment import CAN_RUN_MONITOR
+from service_precheck.targets.common_options import DESCRIPTION, ON_LOST, OPTIONAL, RUNBOOK, URGENCY
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import (
-    DESCRIPTION,
-    ON_LOST,
-    OPTIONAL,
-    RUNBOOK,
-    URGENCY,
-    Option,
-    Target,
-)
+from service_precheck.targets.option import Option
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import PORT, ValueKind
 
 from .calls import REQUESTS, CallLimits, require_number

@@ -22,8 +22,9 @@ from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.system import clock, threads
+from service_precheck.targets.common_options import NAME
 from service_precheck.targets.groups import Group, GroupKind
-from service_precheck.targets.target import NAME, Form, Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 
 CHECK_TIMEOUT_SECONDS = 5.0
 LOOP_ADVICE = (

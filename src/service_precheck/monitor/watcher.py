@@ -29,8 +29,9 @@ from service_precheck.engine.workers import Workers
 from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock
+from service_precheck.targets.common_options import DESCRIPTION, ON_LOST, RUNBOOK, URGENCY
 from service_precheck.targets.groups import Group
-from service_precheck.targets.target import DESCRIPTION, ON_LOST, RUNBOOK, URGENCY, Target
+from service_precheck.targets.target import Target
 
 from . import degradation
 from .calls import REQUESTS, CallLimits, Tallies, Tally

@@ -15,9 +15,10 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.dns import message
 from service_precheck.net.dns.replicas import confirmations
 from service_precheck.net.dns.resolver import Found
+from service_precheck.targets.option import Option
 from service_precheck.targets.options.dns import ABSOLUTE, SERVER, TYPE
 from service_precheck.targets.options.readiness import MIN
-from service_precheck.targets.target import Form, Option, Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 from service_precheck.targets.values import TEXT, choice
 
 _OWN_NAME_HINT = (

@@ -22,7 +22,9 @@ from service_precheck.system.command import keep_variables, start_command
 from service_precheck.system.environment import child_environment
 from service_precheck.system.files import native_path
 from service_precheck.targets.masking import secrets_in
-from service_precheck.targets.target import Form, Option, Scheme, Target, quoted
+from service_precheck.targets.option import Option
+from service_precheck.targets.spelling import quoted
+from service_precheck.targets.target import Form, Scheme, Target
 from service_precheck.targets.values import TEXT
 
 MAX_LINE_CHARACTERS = 300

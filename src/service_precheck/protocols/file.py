@@ -27,9 +27,10 @@ from service_precheck.system.files import (
     open_nonblocking,
     require_writable,
 )
+from service_precheck.targets.option import Option
 from service_precheck.targets.options.json_option import JSON_RULE
 from service_precheck.targets.options.readiness import ABSENT
-from service_precheck.targets.target import Form, Option, Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 from service_precheck.targets.values import DURATION, FLAG, SIZE, TEXT
 
 # The most bytes of a file that the probe searches for text.

@@ -15,8 +15,10 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect, connect_any
 from service_precheck.net.stream import MESH_SETTLE_SECONDS, Stream
 from service_precheck.probing import hosts
+from service_precheck.targets.option import Option
 from service_precheck.targets.options.readiness import SETTLE
-from service_precheck.targets.target import Form, Option, Scheme, Target, enclosed
+from service_precheck.targets.query import enclosed
+from service_precheck.targets.target import Form, Scheme, Target
 from service_precheck.targets.values import FLAG, ValueKind
 
 # The probe searches at most this many bytes of the server's reply for the text in `expect`.

@@ -12,8 +12,9 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.probing.connections import tls_settings, try_tls_files
 from service_precheck.system import clock
+from service_precheck.targets.option import Option
 from service_precheck.targets.options.security import INSECURE, TLS_OPTIONS
-from service_precheck.targets.target import Form, Option, Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 from service_precheck.targets.values import choice
 
 # Wait up to this many seconds after the handshake, or longer if the server is slow. In TLS 1.3, a

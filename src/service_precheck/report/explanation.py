@@ -20,19 +20,16 @@ from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
 from service_precheck.targets.auto import FILE, LOGIN
+from service_precheck.targets.common_options import ATTEMPT_TIMEOUT, INTERVAL
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
+from service_precheck.targets.inference import Check
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.options.dns import ABSOLUTE, SERVER, TYPE
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.readiness import SRV
 from service_precheck.targets.options.security import UNIX_SOCKET
-from service_precheck.targets.target import (
-    ATTEMPT_TIMEOUT,
-    INTERVAL,
-    AnyOption,
-    Check,
-    Target,
-    masked_query,
-)
+from service_precheck.targets.query import masked_query
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import write_duration
 
 # Show the delay between two attempts after these waiting times, in seconds.

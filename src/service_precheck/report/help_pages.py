@@ -7,8 +7,9 @@ from textwrap import fill
 from typing import NamedTuple
 
 from service_precheck.core import remedies
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.options.security import TLS_OPTIONS
-from service_precheck.targets.target import AnyOption, Scheme
+from service_precheck.targets.target import Scheme
 from service_precheck.targets.values import FLAG
 
 COLUMNS = 80

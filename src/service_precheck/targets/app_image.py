@@ -13,7 +13,8 @@ from service_precheck.core.errors import UsageError, invalid
 from service_precheck.core.project import documentation
 from service_precheck.system.files import NONBLOCKING, current_user
 
-from .target import AnyOption, Target
+from .option import AnyOption
+from .target import Target
 from .values import NAMED_PATH_SHAPE, PATH
 
 APP_IMAGE = "/app-image"

@@ -5,9 +5,11 @@ from typing import NoReturn
 
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
 
+from .common_options import INTERVAL, OPTIONAL, TIMEOUT
 from .groups import AUTO, Node, is_auto
 from .masking import mask
-from .target import INTERVAL, OPTIONAL, TIMEOUT, Form, Option, Scheme, Target
+from .option import Option
+from .target import Form, Scheme, Target
 from .values import DURATION, FLAG, PATH, TEXT, ValueKind
 
 

@@ -10,7 +10,10 @@ from typing import Final, TypeVar, cast
 from service_precheck.core.immutable import Immutable
 from service_precheck.core.text import escaped
 
-from .target import NAME, ON_TIMEOUT, OUTERMOST, TIMEOUT, Given, Option, Target, quoted
+from .common_options import NAME, ON_TIMEOUT, OUTERMOST, TIMEOUT
+from .option import Given, Option
+from .spelling import quoted
+from .target import Target
 
 T = TypeVar("T")
 # This target stands for the servers in the application's settings.

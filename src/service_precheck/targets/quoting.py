@@ -13,8 +13,8 @@ from service_precheck.core.secret_names import is_secret, may_be_secret
 from . import auto, schemes
 from .groups import AUTO
 from .masking import mask
+from .option import AnyOption
 from .syntax.template import REFERENCE
-from .target import AnyOption
 from .values import VARIABLE
 
 

@@ -1,33 +1,12 @@
-"""Schemes, their options, and targets.
+"""A target and its scheme. They share a module, because a scheme's functions take its targets."""
 
-Each scheme has one table of its options. The parser, the error messages, the documentation and the
-shell completion all use that table.
-"""
-
-import re
-from collections.abc import Callable, Collection, Iterable, Iterator
-from enum import Enum, StrEnum, auto
-from typing import (
-    TYPE_CHECKING,
-    Any,
-    Final,
-    Generic,
-    Literal,
-    NamedTuple,
-    Protocol,
-    Self,
-    TypedDict,
-    TypeVar,
-    Unpack,
-    cast,
-    overload,
-)
-from urllib.parse import quote
+from collections.abc import Callable, Iterable, Iterator
+from enum import StrEnum
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self, TypeVar, cast
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.immutable import Immutable
-from service_precheck.core.secret_names import password_start
 from service_precheck.core.secrets import NO_PASSWORD, Password
 from service_precheck.core.text import escaped, percent_decoded
 from service_precheck.core.verdict import Verdict
@@ -35,208 +14,20 @@ from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 from service_precheck.system.extras import Requirement
 
-from .values import DURATION, FLAG, LINE, LINK, NUMBER, TEXT, VARIABLE, ValueKind, choice
+from .common_options import ATTEMPT_TIMEOUT, COMMON, NAME
+from .inference import Check, Inference
+from .option import AnyOption, Given, Option, Settable
+from .query import MAX_UNMASKED_LENGTH, masked_query, query_secrets
+from .spelling import IN_PATH, quoted, swallows_target, written_userinfo
 
 if TYPE_CHECKING:
     from service_precheck.connections.connection import Connection
     from service_precheck.net.stream import Stream
 
-# Kubernetes allows these names for environment variables.
-VARIABLE_NAME = "[A-Za-z_.-][A-Za-z0-9_.-]*"
 MAX_TARGET_LENGTH = 65_536
 # If a target's protocol may be wrong, it gets this time for a second connection after no reply.
 SECOND_TRY_SECONDS = 2.0
-# The names and values of options, in the order in which they were written.
-Given = tuple[tuple[str, object], ...]
-T_co = TypeVar("T_co", covariant=True)
-T_contra = TypeVar("T_contra", contravariant=True)
 V = TypeVar("V")
-
-
-class _Traits(TypedDict, total=False):
-    """The fields of an option that do not affect the type of its value."""
-
-    secret: bool
-    negatable: bool
-    allowed_in_annotation: bool
-    check: Callable[["Target"], Iterable[InvalidInput]] | None
-    read_files: Callable[["Target"], object] | None
-
-
-class Option(Immutable, Generic[T_co]):
-    """One option of a scheme: a row of its table. `target[option]` has the type `T_co`.
-
-    `meaning` explains it in one sentence without a full stop. `default` is its value if it is not
-    given. An option with `many` may be repeated, and its value is a tuple. The value of a `secret`
-    option is masked. `check` is like a scheme's `check`, and runs for every scheme that has this
-    option. `read_files` runs once if a target has the option and will be probed on this machine. It
-    raises UsageError for invalid files. `not(...)` rejects an option that is not `negatable`.
-    `allowed_in_annotation` must be False if the option can make the gate run a program, because
-    somebody who may only annotate a pod must not run programs in it.
-
-    The default of a text is usually "", which the help does not show. A scheme can reword a shared
-    option with `replace(meaning=...)`.
-    """
-
-    name: str
-    kind: ValueKind[Any]
-    meaning: str
-    default: object
-    many: bool
-    secret: bool
-    negatable: bool
-    allowed_in_annotation: bool
-    check: Callable[["Target"], Iterable[InvalidInput]] | None
-    read_files: Callable[["Target"], object] | None
-
-    @overload
-    def __init__(
-        self: "Option[V | None]",
-        name: str,
-        kind: ValueKind[V],
-        meaning: str,
-        **rest: Unpack[_Traits],
-    ) -> None: ...
-
-    @overload
-    def __init__(
-        self: "Option[V]",
-        name: str,
-        kind: ValueKind[V],
-        meaning: str,
-        default: V,
-        **rest: Unpack[_Traits],
-    ) -> None: ...
-
-    @overload
-    def __init__(
-        self: "Option[tuple[V, ...]]",
-        name: str,
-        kind: ValueKind[V],
-        meaning: str,
-        default: tuple[V, ...] = ...,
-        *,
-        many: Literal[True],
-        **rest: Unpack[_Traits],
-    ) -> None: ...
-
-    def __init__(
-        self,
-        name: str,
-        kind: ValueKind[Any],
-        meaning: str,
-        default: object = None,
-        *,
-        many: bool = False,
-        secret: bool = False,
-        negatable: bool = True,
-        allowed_in_annotation: bool = True,
-        check: Callable[["Target"], Iterable[InvalidInput]] | None = None,
-        read_files: Callable[["Target"], object] | None = None,
-    ) -> None:
-        # Every run creates dozens of options, and one call is much faster than ten assignments.
-        vars(self).update(
-            name=name,
-            kind=kind,
-            meaning=meaning,
-            default=default,
-            many=many,
-            secret=secret,
-            negatable=negatable,
-            allowed_in_annotation=allowed_in_annotation,
-            check=check,
-            read_files=read_files,
-        )
-
-    @property
-    def value_if_absent(self) -> object:
-        """The default. For an option with `many` and without a default, it is an empty tuple."""
-        return () if self.many and self.default is None else self.default
-
-    def read(self, text: str) -> tuple[object, ...]:
-        """Return the values in a text, which may list choices: `200|404`. Raises UsageError."""
-        if self.many and "|" in self.kind.shape:
-            return tuple(self.kind.read(word.strip()) for word in re.split("[,|]", text))
-        return (self.kind.read(text),)
-
-    def given(self, value: T_co) -> Given:  # type: ignore[misc]  # The value is not stored.
-        """Return this option with a value, as in `Target.given`. With `many`, pass a tuple."""
-        values = cast("tuple[object, ...]", value) if self.many else (value,)
-        return tuple((self.name, each) for each in values)
-
-    def default_text(self) -> str:
-        """Return the default as it is written in a target, or "" if there is none."""
-        if self.default is None:
-            return ""
-        if self.many and isinstance(self.default, tuple):
-            return ", ".join(map(self.kind.write, self.default))
-        return self.kind.write(self.default)
-
-    def is_secret(self, value: object) -> bool:
-        """Return True if a value is a secret, or may contain one."""
-        if self.secret:
-            return (self.name, value) != ("proxy", "env")
-        if self.kind is VARIABLE:
-            return not is_usual_name(str(value))
-        # Some people write `user:password` as the value.
-        return self.name.endswith("user") and ":" in str(value)
-
-    def shown(self, value: object) -> str:
-        """Return a value as text, with its secrets masked."""
-        if not self.is_secret(value):
-            return self.kind.write(value)
-        if self.secret or self.kind is VARIABLE:
-            return "***"
-        user, _, _password = str(value).partition(":")
-        return f"{user}:***"
-
-
-class _Settable(Protocol[T_contra]):
-    """An option as `with_option` sees it. With `Option[V]`, mypy would accept any value."""
-
-    name: str
-
-    def given(self, value: T_contra) -> Given: ...
-
-
-# An option in a table, or in code that treats all options alike.
-AnyOption = Option[Any]
-
-NAME = Option("name", TEXT, "the name to show for this dependency", "")
-TIMEOUT = Option("timeout", DURATION, "give up on this target after this long")
-ON_TIMEOUT = Option(
-    "on-timeout",
-    choice("fail", "start"),
-    "whether the gate fails after #timeout, or starts without this target",
-    "fail",
-)
-OPTIONAL = Option("optional", FLAG, "report this target, but do not wait for it", False)
-ON_LOST = Option(
-    "on-lost",
-    choice("stay", "leave"),
-    "whether the replica stays in service or leaves when the monitor loses this target",
-    "stay",
-)
-URGENCY = Option(
-    "urgency",
-    choice("required", "strong", "weak", "none"),
-    "how much a problem raises the monitor's severity; required, or weak with #optional",
-    "",
-)
-DESCRIPTION = Option("description", LINE, "what this dependency is for; the monitor shows it", "")
-RUNBOOK = Option("runbook", LINK, "the URL of a runbook for outages; the monitor links to it", "")
-ATTEMPT_TIMEOUT = Option("attempt-timeout", DURATION, "the timeout of one attempt")
-SUCCESSES = Option("successes", NUMBER, "how many attempts in a row must succeed", 1)
-INTERVAL = Option("interval", DURATION, "the pause between two attempts")
-# The options of a whole dependency. The members of a group cannot have them.
-OUTERMOST = (OPTIONAL, ON_LOST, URGENCY, DESCRIPTION, RUNBOOK)
-# The options that every target has.
-COMMON = (NAME, TIMEOUT, ON_TIMEOUT, *OUTERMOST, ATTEMPT_TIMEOUT, SUCCESSES, INTERVAL)
-
-
-def is_usual_name(text: str) -> bool:
-    """Return True if a text looks like the name of a variable, and not like the secret itself."""
-    return text.isidentifier() and (text.isupper() or text.islower())
 
 
 # These causes prove that nobody serves at a host: its name does not exist or has no address, or its
@@ -377,55 +168,6 @@ class Scheme(NamedTuple):
         return next((option for option in (*self.options, *COMMON) if option.name == name), None)
 
 
-# In replies, mask a user or a parameter only if it is longer than this.
-MAX_UNMASKED_LENGTH = 5
-
-
-class Check(Enum):
-    """How much the gate checks at a server that discovery has found."""
-
-    # Any answer is enough, as for plain `auto`. The gate sends no credentials.
-    ANSWER = auto()
-    # The server must answer in the scheme's protocol before it gets the credentials.
-    PROTOCOL_THEN_LOGIN = auto()
-    # The probe runs as for a target that the user has written.
-    LOGIN = auto()
-
-
-class NoLogin(NamedTuple):
-    """Why a target from discovery has no credentials.
-
-    reason: completes the sentence "the gate does not log in, because ...".
-    warning: the whole sentence with the target to write; "" if the user has not asked for a login.
-    is_certain: True if the application logs in, even if the server does not show that it must.
-    """
-
-    reason: str
-    warning: str = ""
-    is_certain: bool = False
-
-
-class Inference(NamedTuple):
-    """How to probe a target that discovery has put together from the application's settings.
-
-    settings: the names of the settings that it has used. The first one has the address.
-    assumed_product: such as "MySQL", if no setting shows the kind of the database. The server then
-        has one target for each product.
-    is_demanding: True if the user's options ask for more than an answer.
-    no_login: set if the target has no credentials.
-    tls_settings: the names of the separate settings for TLS.
-    empty_password: the name of the setting for the password, if it is empty.
-    """
-
-    settings: tuple[str, ...] = ()
-    check: Check = Check.LOGIN
-    assumed_product: str = ""
-    is_demanding: bool = False
-    no_login: NoLogin | None = None
-    tls_settings: tuple[str, ...] = ()
-    empty_password: str = ""
-
-
 class Target(Immutable):
     """A dependency as the user described it.
 
@@ -559,12 +301,12 @@ class Target(Immutable):
         """Return True if the target was written with an option, unless it turns a flag off."""
         return any(name == option.name and value is not False for name, value in self.given)
 
-    def with_option(self, option: _Settable[V], value: V) -> Self:
+    def with_option(self, option: Settable[V], value: V) -> Self:
         """Return a copy whose options end with this one. It replaces any earlier values."""
         others = tuple(pair for pair in self.given if pair[0] != option.name)
         return self.replace(given=others + option.given(value))
 
-    def with_default(self, option: _Settable[V], value: V) -> Self:
+    def with_default(self, option: Settable[V], value: V) -> Self:
         """Like `with_option`, unless the target has the option, or the value is empty or False."""
         has_option = any(name == option.name for name, _ in self.given)
         return self.with_option(option, value) if value and not has_option else self
@@ -695,113 +437,3 @@ class Target(Immutable):
                 text = text.replace(" ", "%20")
             spelled += f"#{name}" if value is True else f"#{name}={text}"
         return spelled
-
-
-def swallows_target(option: str, previous: str) -> bool:
-    """Return True if the text of an option, which follows `previous`, may contain the next target.
-
-    A folded text in YAML joins its lines with spaces. The gate would open without such a target.
-    """
-    name, _, value = option.partition("=")
-    if name == "query" or (previous.startswith("arg=-") and previous.endswith("c")):
-        # Queries and the scripts of `sh -c` may contain any word.
-        return False
-    if name in ("header", "metadata"):
-        value = value.partition(":")[2].lstrip()
-    # A wrong name does not keep the gate closed, and each word in it may be a host.
-    return any(name == "name" or _is_like_target(word) for word in value.split(" ")[1:])
-
-
-def _is_like_target(word: str) -> bool:
-    """Return True for a word that starts a URL or a group, and for `HOST:PORT`."""
-    if "://" in word and word[0].isalpha():
-        return True
-    if word.startswith(("all(", "any(", "atleast(", "not(", "quorum(")):
-        return True
-    host, _, port = word.rpartition(":")
-    is_time = host.replace(":", "").isdecimal()
-    return bool(host) and port.isdecimal() and not is_time
-
-
-def query_secrets(query: str, harmless: Collection[str]) -> Iterator[str]:
-    """Yield the values in a URL's query, as written and decoded, except the `harmless` ones."""
-    for pair in query.split("&"):
-        key, equals, value = pair.partition("=")
-        secret = value if value.strip("=") else key
-        if len(secret) > MAX_UNMASKED_LENGTH and not (equals and key in harmless):
-            yield secret
-            plain = percent_decoded(secret.replace("+", " "))
-            yield plain
-            yield from enclosed(plain)
-
-
-def enclosed(text: str) -> Iterator[str]:
-    """Yield the words of a secret text that touch quotes or tags, which a server may repeat.
-
-    Leave out short words, and the names of fields, tags and attributes. Ordinary replies contain
-    them, too.
-    """
-    for word in text.split():
-        parts = word.replace("'", '"').replace(">", '"').replace("<", '"<').split('"')
-        if len(parts) == 1:
-            continue
-        if parts[0].endswith("=") and parts[1][:1].isalnum():
-            # This is the name of an attribute, not the end of base64.
-            del parts[0]
-        for part, after in zip(parts, (*parts[1:], ""), strict=True):
-            is_name = part.startswith("<") or after.startswith(":")
-            value = part.strip("\\:,;()[]{}")
-            if not is_name and len(value) > MAX_UNMASKED_LENGTH:
-                yield value
-
-
-def masked_query(query: str, harmless: Collection[str] = ()) -> str:
-    """Return a URL's query with its values masked.
-
-    The parameters in `harmless` keep their values if the values are single words or paths. A part
-    without `=` counts as a value, and so does a part that only ends with `=`, as base64 does.
-    """
-    shown = []
-    for pair in query.split("&"):
-        key, equals, value = pair.partition("=")
-        # Show only a single word. In a group, the text after it may belong to the next member.
-        is_word = all(c.isalnum() or c in "-_.$%/" for c in value)
-        is_harmless = bool(equals) and key in harmless and is_word
-        if is_harmless or not pair:
-            shown.append(pair)
-        elif value.strip("="):
-            shown.append(f"{key}=***")
-        else:
-            shown.append("***")
-        if password_start(value):
-            # This is a connection string, in which an & does not end the password.
-            break
-    return "&".join(shown)
-
-
-# The characters that the path of a file must encode, besides those that `quoted` always encodes.
-IN_PATH = b" *?[{"
-_PLAIN = frozenset(range(0x20, 0x7F)) - frozenset(b"#%@")
-
-
-def quoted(text: str, also: bytes = b"") -> str:
-    """Return `text` as users write it in a target: percent-encoded where necessary.
-
-    This encodes `#`, `%`, `$(`, `env(NAME)`, spaces at both ends, everything but printable ASCII,
-    and the bytes in `also`.
-    """
-    spelled = quote(text, bytes(_PLAIN.difference(also)), errors="surrogateescape")
-    spelled = re.sub(rf"env\((?={VARIABLE_NAME}\))", "env%28", spelled)
-    return re.sub("^ | $", "%20", spelled).replace("$(", "$%28")
-
-
-def written_userinfo(user: str, password: str) -> str:
-    """Return `USER:PASSWORD@` as it is written in a URL, without the parts that are empty."""
-    user, password = quoted(user, b":/?@$"), quoted(password, b":/?@$")
-    # In Go's DSNs, these words start the address.
-    user, password = (re.sub(r"(tcp|unix)\(", r"\1%28", part) for part in (user, password))
-    if password:
-        return f"{user}:{password}@"
-    if user:
-        return f"{user}@"
-    return ""

@@ -21,9 +21,10 @@ from service_precheck.reading import TARGETS_VARIABLE, check_files, lines, parse
 from service_precheck.targets.building.single import group_of
 from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
+from service_precheck.targets.common_options import COMMON, NAME
 from service_precheck.targets.groups import Group, GroupKind, Node
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import COMMON, NAME, Given
+from service_precheck.targets.option import Given
 
 from .databases import check_connection, database_connection
 from .services import Unsupported, UnsupportedDemand, broker_connections, cache_connections

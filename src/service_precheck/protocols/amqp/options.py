@@ -4,10 +4,11 @@ from collections.abc import Iterator
 
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import DATABASE
 from service_precheck.targets.options.security import MECHANISM
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import FLAG, TEXT, choice
 
 from . import messages

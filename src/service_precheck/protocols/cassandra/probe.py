@@ -24,8 +24,9 @@ from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.probing import connections, hosts
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials, security
-from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from service_precheck.targets.values import ValueKind, choice
 
 from .client import DEFAULT_VERSION, LEVELS, Client, ErrorCode, ServerError, elements

@@ -4,9 +4,10 @@ from collections.abc import Iterator
 
 from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import InvalidInput
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import security
 from service_precheck.targets.options.proxies import PROXY
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import FLAG, NUMBER, SECRET_PATH, TEXT, choice
 
 API_KEY_FILE = Option(

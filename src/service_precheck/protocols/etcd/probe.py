@@ -21,9 +21,10 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.grpc import StatusError
 from service_precheck.probing import connections, hosts
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY
-from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from service_precheck.targets.values import FLAG, TEXT
 
 from .client import OWN_MESSAGE, Client

@@ -9,6 +9,7 @@ from service_precheck.core.errors import InvalidInput, blocked, invalid
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.grpc import Metadata
 from service_precheck.system.files import read_secret
+from service_precheck.targets.option import Option
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.security import (
     ALPN,
@@ -17,7 +18,7 @@ from service_precheck.targets.options.security import (
     TOKEN_FILE,
     register_header_secrets,
 )
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import NAMED_PATH_SHAPE, TEXT, ValueKind, read_secret_path
 
 # The characters that the name of a metadata entry may contain. See "Custom-Metadata" in gRPC's

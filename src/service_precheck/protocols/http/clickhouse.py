@@ -19,11 +19,12 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.probing import connections
 from service_precheck.probing.fetch import fetch
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.readiness import DATABASE, missing_database_hint
 from service_precheck.targets.options.schema import TABLE
-from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from service_precheck.targets.values import TEXT
 
 _PORT_HINT = "use the HTTP port (8123, or 8443 with #tls), not the native port (9000 or 9440)"

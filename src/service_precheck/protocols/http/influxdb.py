@@ -20,9 +20,10 @@ from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
+from service_precheck.targets.option import Given
 from service_precheck.targets.options import security
 from service_precheck.targets.options.proxies import PROXY
-from service_precheck.targets.target import Form, Given, Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 
 from . import options
 from . import probe as http

@@ -10,16 +10,12 @@ from service_precheck.core.secrets import keep_secret
 from service_precheck.net import http1
 from service_precheck.net.http1 import Location
 from service_precheck.system.files import MAX_SECRET_BYTES, read_bytes, read_secret
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.json_option import JSON_RULE
 from service_precheck.targets.options.proxies import PROXY
-from service_precheck.targets.target import (
-    MAX_UNMASKED_LENGTH,
-    Option,
-    Target,
-    enclosed,
-    query_secrets,
-)
+from service_precheck.targets.query import MAX_UNMASKED_LENGTH, enclosed, query_secrets
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import (
     NAMED_PATH_SHAPE,
     SECRET_PATH,

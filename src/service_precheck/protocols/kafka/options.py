@@ -4,9 +4,10 @@ import re
 from collections.abc import Iterator
 
 from service_precheck.core.errors import InvalidInput, invalid
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import proxies, security
 from service_precheck.targets.options.readiness import BROKERS
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import NUMBER, PATH, TEXT, ValueKind, choice
 
 # The login mechanisms for passwords, from the strongest to the weakest.

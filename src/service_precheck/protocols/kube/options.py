@@ -11,11 +11,12 @@ from service_precheck.kubernetes.locate import own_namespace
 from service_precheck.kubernetes.rules import has_rule
 from service_precheck.kubernetes.selector import check_selector
 from service_precheck.targets import values
+from service_precheck.targets.option import Option
 from service_precheck.targets.options.json_option import JSON_RULE
 from service_precheck.targets.options.kube import ALL, ALL_NAMESPACES, SELECTOR
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.readiness import ABSENT, MIN
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import FLAG, PATH, TEXT, choice
 
 from .fields import read_condition, read_path

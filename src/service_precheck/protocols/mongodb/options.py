@@ -11,9 +11,10 @@ from service_precheck.connections.connection import Connection
 from service_precheck.connections.services import mongodb
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import DATABASE, MIN_MEMBERS, ROLE, SRV
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import TEXT, ValueKind, choice
 
 from .member import MAX_MEMBERS, Role

@@ -12,6 +12,7 @@ from service_precheck.migrations.needs import (
     waits_for_migrations,
     with_migration_table,
 )
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import DATABASE, MAX_LAG, ROLE
 from service_precheck.targets.options.schema import (
@@ -23,7 +24,7 @@ from service_precheck.targets.options.schema import (
     split_column,
 )
 from service_precheck.targets.options.security import AWS_IAM, AWS_REGION
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import FLAG, ValueKind
 
 _READING = ("select", "show", "with", "table", "values", "(")

@@ -15,8 +15,9 @@ from service_precheck.net.stream import Stream
 from service_precheck.probing import connections, hosts
 from service_precheck.system.extras import CRYPTO
 from service_precheck.system.files import read_secret
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials, security
-from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from service_precheck.targets.values import FLAG, LINE, SECRET_PATH
 
 from . import jetstream

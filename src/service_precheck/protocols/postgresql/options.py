@@ -7,6 +7,7 @@ from service_precheck.connections.services import libpq
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
 from service_precheck.migrations.needs import MIGRATION_OPTIONS, with_migration_table
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import DATABASE, MAX_LAG, ROLE
 from service_precheck.targets.options.schema import (
@@ -17,7 +18,7 @@ from service_precheck.targets.options.schema import (
     TABLE,
 )
 from service_precheck.targets.options.security import AWS_IAM, AWS_REGION
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import FLAG, LINE, TEXT, ValueKind, choice
 
 _READING = ("select", "with", "values", "table", "show", "(")

@@ -7,9 +7,10 @@ from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.secrets import Password, keep_secret
 from service_precheck.core.text import percent_decoded
+from service_precheck.targets.option import AnyOption, Option
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import DATABASE, IS_SENTINEL, LINK, ROLE, SENTINEL
-from service_precheck.targets.target import AnyOption, Option, Target
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import FLAG, SECRET_PATH, TEXT, VARIABLE, ValueKind
 
 CLUSTER = Option(

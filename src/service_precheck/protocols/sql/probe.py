@@ -21,6 +21,7 @@ from service_precheck.net.roots import system_roots
 from service_precheck.system import isolated
 from service_precheck.system.extras import SQL, Images, Requirement, dialect_remedy
 from service_precheck.targets.masking import secrets_in
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.schema import TABLE
 from service_precheck.targets.options.security import (
@@ -30,7 +31,7 @@ from service_precheck.targets.options.security import (
     ON_AUTH_REFUSED,
     check_credentials,
 )
-from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from service_precheck.targets.values import LINE, ValueKind
 
 # Other packages' dialects often use one of these without installing it.

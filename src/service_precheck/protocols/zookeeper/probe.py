@@ -23,9 +23,10 @@ from service_precheck.net.addresses import is_address
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.probing import connections, hosts
+from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.readiness import VOTERS
-from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from service_precheck.targets.values import TEXT, choice
 
 from .client import ErrorCode, ServerError

@@ -16,8 +16,8 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import PROBES, Where, Workload
 from service_precheck.stack.model.routing.localhost import late_listener
 from service_precheck.stack.model.start.startup import Link, Startup
+from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import may_start_without, skippable_leaves
-from service_precheck.targets.target import OPTIONAL
 
 from .findings import Finding, Level, Rule, about_guess, short_form
 

@@ -12,8 +12,9 @@ from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.waits import ContainerWait
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, may_start_without
-from service_precheck.targets.target import OPTIONAL, Target
+from service_precheck.targets.target import Target
 
 
 class Level(StrEnum):

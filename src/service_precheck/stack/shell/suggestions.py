@@ -20,7 +20,7 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.paths import full_kind
 from service_precheck.reading import parse_all
 from service_precheck.targets.advice.foreign_schemes import SPECIAL
-from service_precheck.targets.target import quoted
+from service_precheck.targets.spelling import quoted
 
 from .script import SHELLS, Command, Context, commands_of
 from .syntax import UNKNOWN

@@ -19,11 +19,13 @@ from service_precheck.connections.kinds import (
 from service_precheck.core.errors import ErrorKind, InvalidInput, closest
 from service_precheck.system import extras
 from service_precheck.targets import schemes
+from service_precheck.targets.common_options import COMMON, ON_TIMEOUT
 from service_precheck.targets.groups import AUTO, GroupKind
 from service_precheck.targets.masking import mask
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.options.security import UNIX_SOCKET
 from service_precheck.targets.syntax.template import OptionTemplate
-from service_precheck.targets.target import COMMON, ON_TIMEOUT, AnyOption, Form, Scheme
+from service_precheck.targets.target import Form, Scheme
 from service_precheck.targets.values import FLAG
 
 from . import foreign_schemes

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from service_precheck.core.errors import InvalidInput
 from service_precheck.targets.masking import mask
-from service_precheck.targets.target import AnyOption
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.values import FLAG
 
 # The commands of these tools may consist of valid targets, such as "nslookup db". Other commands

@@ -10,8 +10,9 @@ from service_precheck.connections.connection import Connection, Unknown
 from service_precheck.connections.kinds import Kind
 from service_precheck.core.errors import InvalidInput, invalid, suggestion
 from service_precheck.core.secret_names import password_start
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.syntax.template import OptionTemplate
-from service_precheck.targets.target import AnyOption, Scheme
+from service_precheck.targets.target import Scheme
 from service_precheck.targets.values import FLAG
 
 # Drivers have parameters with the names of these options.

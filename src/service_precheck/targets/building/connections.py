@@ -15,6 +15,7 @@ from service_precheck.core.secrets import Secrets
 from service_precheck.net.addresses import is_address, one_spelling
 from service_precheck.targets.advice import misplaced
 from service_precheck.targets.groups import GROUP_OPTION_NAMES, Group, GroupKind, Node
+from service_precheck.targets.option import Given
 from service_precheck.targets.options.readiness import DATABASE, SENTINEL
 from service_precheck.targets.options.security import (
     ALPN,
@@ -31,7 +32,8 @@ from service_precheck.targets.options.security import (
     UNIX_SOCKET,
     USER,
 )
-from service_precheck.targets.target import Form, Given, Scheme, Target, quoted
+from service_precheck.targets.spelling import quoted
+from service_precheck.targets.target import Form, Scheme, Target
 
 from . import demands
 

@@ -4,10 +4,11 @@ from collections.abc import Iterable
 
 from service_precheck.core.errors import invalid
 from service_precheck.net.addresses import one_spelling
+from service_precheck.targets.common_options import COMMON, OUTERMOST, SUCCESSES
 from service_precheck.targets.groups import Group, GroupKind, Node
 from service_precheck.targets.options.readiness import ABSENT
 from service_precheck.targets.options.security import PASSWORD_ENV, PASSWORD_FILE, USER
-from service_precheck.targets.target import COMMON, OUTERMOST, SUCCESSES, Target
+from service_precheck.targets.target import Target
 
 
 def negated(target: Target, text: str) -> Target:

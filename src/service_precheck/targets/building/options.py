@@ -9,18 +9,11 @@ from service_precheck.core.errors import InvalidInput, UsageError, invalid, orig
 from service_precheck.core.secret_names import password_start
 from service_precheck.targets import schemes
 from service_precheck.targets.advice import misplaced
+from service_precheck.targets.common_options import COMMON, ON_LOST, ON_TIMEOUT, OPTIONAL, TIMEOUT
 from service_precheck.targets.groups import GROUP_OPTIONS
+from service_precheck.targets.option import AnyOption, Given
 from service_precheck.targets.syntax.template import OptionTemplate, Phrase
-from service_precheck.targets.target import (
-    COMMON,
-    ON_LOST,
-    ON_TIMEOUT,
-    OPTIONAL,
-    TIMEOUT,
-    AnyOption,
-    Given,
-    Scheme,
-)
+from service_precheck.targets.target import Scheme
 from service_precheck.targets.values import FLAG
 
 from . import secrets

@@ -26,6 +26,7 @@ from service_precheck.core.secret_names import password_start
 from service_precheck.targets import auto, schemes
 from service_precheck.targets.advice import did_you_mean, misplaced
 from service_precheck.targets.groups import AUTO, GROUP_OPTION_NAMES
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.syntax.template import (
     OptionTemplate,
     Phrase,
@@ -34,7 +35,7 @@ from service_precheck.targets.syntax.template import (
     Template,
     walk,
 )
-from service_precheck.targets.target import AnyOption, Scheme
+from service_precheck.targets.target import Scheme
 
 from .options import read_options
 from .single import read_single, scheme_of

@@ -20,8 +20,9 @@ import re
 from service_precheck.core import secret_names
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
 from service_precheck.core.text import percent_decoded
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.syntax.template import Place, Variable
-from service_precheck.targets.target import AnyOption, Target
+from service_precheck.targets.target import Target
 
 from .variables import Variables
 

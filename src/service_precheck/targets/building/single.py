@@ -22,9 +22,10 @@ from service_precheck.core.text import percent_decoded
 from service_precheck.targets import schemes
 from service_precheck.targets.advice import misplaced
 from service_precheck.targets.groups import AUTO, GROUP_START, Group, GroupKind, Node
+from service_precheck.targets.spelling import IN_PATH
 from service_precheck.targets.syntax.reader import check_characters
 from service_precheck.targets.syntax.template import OptionTemplate, TargetTemplate
-from service_precheck.targets.target import IN_PATH, Form, Scheme, Target
+from service_precheck.targets.target import Form, Scheme, Target
 
 from . import secrets
 from .connections import check_host_count, divided, reject_password_in, targets_for

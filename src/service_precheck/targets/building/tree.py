@@ -6,6 +6,7 @@ from functools import partial
 
 from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import UsageError, invalid, labelled
+from service_precheck.targets.common_options import ON_TIMEOUT
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, map_leaves
 from service_precheck.targets.syntax.phrases import read_address
 from service_precheck.targets.syntax.template import (
@@ -17,7 +18,7 @@ from service_precheck.targets.syntax.template import (
     Template,
     option_templates,
 )
-from service_precheck.targets.target import ON_TIMEOUT, Target
+from service_precheck.targets.target import Target
 
 from . import group_rules, secrets
 from .checks import check_for_probing, checked

@@ -17,8 +17,9 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.groups import GROUP_OPTION_NAMES
 from service_precheck.targets.masking import mask
+from service_precheck.targets.option import Given
 from service_precheck.targets.syntax.template import TargetTemplate
-from service_precheck.targets.target import NOBODY, Form, Given, Scheme, Target
+from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from .options import read_options
 from .own_errors import ABOUT_VALUES

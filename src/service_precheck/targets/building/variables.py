@@ -7,9 +7,9 @@ from service_precheck.connections.text import Text
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, similar
 from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
+from service_precheck.targets.option import is_usual_name
 from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
 from service_precheck.targets.syntax.template import OptionTemplate, Phrase, Place, Variable
-from service_precheck.targets.target import is_usual_name
 
 # Kubernetes sets `DB_PORT` to such a value for the Service `db`. The group is the port.
 _SERVICE_LINK = r"(?:tcp|udp|sctp)://[\da-f.:\[\]]+:(\d+)"

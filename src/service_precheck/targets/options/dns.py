@@ -4,7 +4,7 @@ from service_precheck.core.errors import invalid
 from service_precheck.net.addresses import host_port, is_address, read_port
 from service_precheck.net.dns import message
 from service_precheck.net.dns.exchange import Server
-from service_precheck.targets.target import Option
+from service_precheck.targets.option import Option
 from service_precheck.targets.values import FLAG, ValueKind, choice
 
 

@@ -1,6 +1,6 @@
 """The options of `kube:` targets that code outside the protocol reads."""
 
-from service_precheck.targets.target import Option
+from service_precheck.targets.option import Option
 from service_precheck.targets.values import FLAG, TEXT
 
 SELECTOR = Option(

@@ -8,7 +8,9 @@ from urllib.parse import unquote, urlsplit
 from service_precheck.core.errors import ErrorKind, UsageError, invalid
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.addresses import Proxy, is_address, is_name, plain_host
-from service_precheck.targets.target import MAX_UNMASKED_LENGTH, Option, Target
+from service_precheck.targets.option import Option
+from service_precheck.targets.query import MAX_UNMASKED_LENGTH
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import ValueKind
 
 from . import credentials

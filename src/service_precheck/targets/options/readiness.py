@@ -1,6 +1,6 @@
 """The options that say when a server is ready, and that code outside its protocol reads."""
 
-from service_precheck.targets.target import Option
+from service_precheck.targets.option import Option
 from service_precheck.targets.values import DURATION, FLAG, LINE, NUMBER, TEXT, choice
 
 DATABASE = Option(

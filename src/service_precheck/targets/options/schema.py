@@ -4,7 +4,8 @@ import re
 from collections.abc import Iterable
 
 from service_precheck.core.errors import InvalidInput, invalid
-from service_precheck.targets.target import Option, Target
+from service_precheck.targets.option import Option
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import LINE, PATH, TABLE_NAME, ValueKind, choice
 
 

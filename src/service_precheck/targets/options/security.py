@@ -10,7 +10,9 @@ from contextlib import suppress
 
 from service_precheck.core.errors import ErrorKind, InvalidInput
 from service_precheck.core.secrets import keep_secret
-from service_precheck.targets.target import AnyOption, Option, Target, enclosed
+from service_precheck.targets.option import AnyOption, Option
+from service_precheck.targets.query import enclosed
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import (
     COUNT,
     FLAG,

@@ -12,7 +12,8 @@ from service_precheck.connections.formats.credentials import UNENCODED
 from service_precheck.connections.kinds import SEVERAL_URLS, Format, kind_of, precedes_url
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, labelled
 from service_precheck.targets.groups import AUTO, GROUP_START, GroupKind, from_member
-from service_precheck.targets.target import MAX_TARGET_LENGTH, swallows_target
+from service_precheck.targets.spelling import swallows_target
+from service_precheck.targets.target import MAX_TARGET_LENGTH
 
 from . import phrases
 from .patterns import reject_bare_percent

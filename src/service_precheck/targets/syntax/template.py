@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from service_precheck.connections.text import Text
 from service_precheck.targets.groups import GROUP_OPTION_NAMES, GroupKind
-from service_precheck.targets.target import VARIABLE_NAME
+from service_precheck.targets.spelling import VARIABLE_NAME
 
 # Scripts and queries call `getenv(name)`, `get_env(name)` or yq's `strenv(NAME)`.
 _NO_FUNCTION = r"(?<!\b[Gg]et)(?<!\bget_)(?<!\bstr)"

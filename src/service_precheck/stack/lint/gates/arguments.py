@@ -13,8 +13,8 @@ from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.names.spelling import lookalikes
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Where, Workload
+from service_precheck.targets.common_options import OPTIONAL, TIMEOUT
 from service_precheck.targets.groups import may_start_without
-from service_precheck.targets.target import OPTIONAL, TIMEOUT
 
 # A timeout of some minutes is useful, because the restarted gate reads a corrected Secret.
 _MIN_TIMEOUT_SECONDS = 120.0

@@ -28,7 +28,7 @@ from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.model.routing.selectors import servers, services_of
 from service_precheck.stack.model.start.startup import Startup
 from service_precheck.targets.auto import IGNORE, REQUIRED
-from service_precheck.targets.target import OPTIONAL
+from service_precheck.targets.common_options import OPTIONAL
 
 
 def _finds_nothing(container: ResolvedContainer) -> bool:

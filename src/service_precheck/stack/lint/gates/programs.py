@@ -12,8 +12,8 @@ from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.needs.waits import targets_of
 from service_precheck.stack.shell.script import SHELLS
 from service_precheck.system.extras import FULL_IMAGE, Images
+from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import skippable_leaves
-from service_precheck.targets.target import OPTIONAL
 
 # Another name, or a tag such as `1.0-psql`, may belong to an image with more programs.
 _OWN_IMAGE = re.compile(

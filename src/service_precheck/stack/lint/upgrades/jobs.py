@@ -15,7 +15,8 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
-from service_precheck.targets.target import ON_TIMEOUT, TIMEOUT, Target
+from service_precheck.targets.common_options import ON_TIMEOUT, TIMEOUT
+from service_precheck.targets.target import Target
 
 from .requirements import RequiredTarget
 from .unsafe import UnsafeWait

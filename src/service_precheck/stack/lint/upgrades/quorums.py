@@ -13,10 +13,11 @@ from service_precheck.stack.model.names.hosts import MEMBER, service_at
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import services_of
+from service_precheck.targets.common_options import OUTERMOST
 from service_precheck.targets.groups import as_member
 from service_precheck.targets.options.kube import ALL
 from service_precheck.targets.options.readiness import BROKERS, MIN, MIN_MEMBERS, VOTERS
-from service_precheck.targets.target import OUTERMOST, Target
+from service_precheck.targets.target import Target
 
 from .requirements import RequiredTarget
 from .unsafe import UnsafeWait

@@ -14,9 +14,10 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selected, servers
+from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import GroupKind, Node, may_start_without
 from service_precheck.targets.options.readiness import ABSENT
-from service_precheck.targets.target import OPTIONAL, Target
+from service_precheck.targets.target import Target
 
 
 @dataclass(frozen=True)

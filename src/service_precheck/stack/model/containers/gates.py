@@ -39,6 +39,7 @@ from service_precheck.targets.auto import merged
 from service_precheck.targets.building.options import read_options
 from service_precheck.targets.building.own_errors import errors_in
 from service_precheck.targets.building.variables import Variables
+from service_precheck.targets.common_options import ON_TIMEOUT, OPTIONAL, TIMEOUT
 from service_precheck.targets.groups import Node, is_auto, leaves
 from service_precheck.targets.options.schema import MIGRATION_DIR
 from service_precheck.targets.quoting import for_display
@@ -51,7 +52,7 @@ from service_precheck.targets.syntax.template import (
     option_templates,
     walk,
 )
-from service_precheck.targets.target import ON_TIMEOUT, OPTIONAL, TIMEOUT, Target
+from service_precheck.targets.target import Target
 
 from .discovered import at_offered_port, guessed_targets, hides_port, is_inferred, may_hide_login
 from .resolved import ResolvedContainer, as_started

@@ -16,9 +16,10 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Node, skippable_leaves
 from service_precheck.targets.options.schema import COLUMN, MIGRATION, MIGRATION_DIR
-from service_precheck.targets.target import OPTIONAL, Target
+from service_precheck.targets.target import Target
 
 from .edges import address_edges
 from .waits import ContainerWait, required_targets

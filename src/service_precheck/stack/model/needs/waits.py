@@ -35,8 +35,9 @@ from service_precheck.stack.shell.waits import (
     waits_in_variables,
     waits_of,
 )
+from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import GroupKind, Node, leaves
-from service_precheck.targets.target import OPTIONAL, Target
+from service_precheck.targets.target import Target
 
 from .evidence import Evidence, Origin
 from .mentions import Mentions, targets_at

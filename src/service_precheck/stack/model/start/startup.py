@@ -31,9 +31,10 @@ from service_precheck.stack.model.producers.creators import may_appear
 from service_precheck.stack.model.routing.faults import NoSuchPod, OtherServiceName, ServiceFault
 from service_precheck.stack.model.routing.route import Outside, Route, route
 from service_precheck.stack.model.routing.selectors import ALL_NAMESPACES, selected, servers
+from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import GroupKind, Node, may_start_without, skippable_leaves
 from service_precheck.targets.options.kube import SELECTOR
-from service_precheck.targets.target import OPTIONAL, Target
+from service_precheck.targets.target import Target
 
 from .membership import health_checks, release_of
 from .orders import Order, orders

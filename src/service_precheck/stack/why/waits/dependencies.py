@@ -23,8 +23,9 @@ from service_precheck.stack.why.clients.waiter import FailedAttempt, LiveWaiter
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.stack.why.reading.destinations import service_in
+from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, may_start_without
-from service_precheck.targets.target import OPTIONAL, Target
+from service_precheck.targets.target import Target
 
 from .host_targets import host_blockers, unready_but_published
 from .kube_targets import OF_OBJECTS, KubeTarget

@@ -30,9 +30,10 @@ from service_precheck.stack.why.pods.started import StartedContainer
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.targets.auto import REQUIRED
+from service_precheck.targets.common_options import TIMEOUT
 from service_precheck.targets.groups import Group, Node, leaves
 from service_precheck.targets.syntax.template import REFERENCE
-from service_precheck.targets.target import TIMEOUT, Target
+from service_precheck.targets.target import Target
 
 from .dependencies import Dependencies
 from .migrations import to_migration

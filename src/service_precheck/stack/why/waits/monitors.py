@@ -26,8 +26,9 @@ from service_precheck.stack.why.reading.containers import (
     container_at,
     containers_of,
 )
+from service_precheck.targets.common_options import ON_LOST, OPTIONAL
 from service_precheck.targets.groups import Node, leaves
-from service_precheck.targets.target import ON_LOST, OPTIONAL, Target
+from service_precheck.targets.target import Target
 
 from . import gates, programs
 
