@@ -24,7 +24,8 @@ import pytest
 
 from service_precheck.core import secrets
 from service_precheck.core.verdict import Verdict
-from service_precheck.net import grpc, http1, http2, json, protobuf, yaml
+from service_precheck.formats import json, yaml
+from service_precheck.net import grpc, http1, http2, protobuf
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Location
 from service_precheck.net.stream import Stream

@@ -94,7 +94,7 @@ def test_modules_load(bare: Environment) -> None:
     assert set(done.stdout.split()) == {
         *("cli.completion", "cli.graph", "cli.lint"),
         *("cli.stacks", "cli.why"),
-        *("kubernetes.kubeconfig", "kubernetes.kubeconfig_fields", "net.yaml"),
+        *("kubernetes.kubeconfig", "kubernetes.kubeconfig_fields", "formats.yaml"),
         *("report.display", "report.live", "report.table"),
         *("net.aws.chain", "protocols.mysql.rsa", "protocols.nats.nkeys", "protocols.sql.worker"),
         "system.windows",

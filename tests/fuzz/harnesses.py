@@ -25,18 +25,18 @@ from service_precheck import reading
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
+from service_precheck.formats import json
 from service_precheck.kubernetes import discovery, kubeconfig
 from service_precheck.kubernetes.selector import check_selector
-from service_precheck.net import json
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns import config, message
 from service_precheck.net.dns.config import Files
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.net.json_rules import JsonRule, shown
 from service_precheck.net.tls import TlsClient
 from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.options.json_rules import JsonRule, shown
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import read_duration, write_duration
 from tests.fuzz import readers

@@ -118,7 +118,8 @@ assert outcome.result().ready
 
 
 @pytest.mark.parametrize(
-    ("module", "lock"), [("net.json_rules", "_parsing"), ("kubernetes.discovery", "_lock")]
+    ("module", "lock"),
+    [("targets.options.json_rules", "_parsing"), ("kubernetes.discovery", "_lock")],
 )
 def test_a_child_inherits_no_held_lock(module: str, lock: str) -> None:
     """The child's probes do not wait for a thread that exists only in the parent."""

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from itertools import islice
 
 from service_precheck.core.errors import NotReady
-from service_precheck.net import json
+from service_precheck.formats import json
 from service_precheck.system import extras
 
 from .servers.addresses import Skip
@@ -47,7 +47,7 @@ def _parse(text: str, suffix: str) -> object:
         return json.parse(re.sub(r"(?m)^[ \t]*+//.*", "", text).encode())
     if missing := extras.missing("YAML", [extras.YAML._replace(purpose="")]):
         raise Skip(f"{missing.problem}; {missing.remedy}")
-    from service_precheck.net import yaml  # noqa: PLC0415 it needs an extra
+    from service_precheck.formats import yaml  # noqa: PLC0415 it needs an extra
 
     return yaml.read(text, "")
 

@@ -14,7 +14,8 @@ from urllib.parse import quote
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.net import http1, json
+from service_precheck.formats import json
+from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.net.http1 import Response

@@ -21,7 +21,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.text import seconds
-from service_precheck.net import http1, json
+from service_precheck.formats import json
+from service_precheck.net import http1
 from service_precheck.net.attempt import CANCEL_CHECK_SECONDS, Attempt, Cancelled
 from service_precheck.system import clock, threads
 from service_precheck.system.command import Command, keep_variables, start_command

@@ -14,7 +14,7 @@ from pathlib import Path
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.net.yaml import read
+from service_precheck.formats.yaml import read
 from service_precheck.system.files import read_whole
 
 from .objects import Json, part, parts, text

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.net import json
+from service_precheck.formats import json
 
 from .objects import Json
 

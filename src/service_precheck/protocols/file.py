@@ -17,7 +17,6 @@ from service_precheck.core.runtime import Runtime
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import counted, seconds
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net import json_rules
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import unproven
 from service_precheck.system.environment import detect_runtime
@@ -28,6 +27,7 @@ from service_precheck.system.files import (
     require_writable,
 )
 from service_precheck.targets.option import Option
+from service_precheck.targets.options import json_rules
 from service_precheck.targets.options.json_option import JSON_RULE
 from service_precheck.targets.options.readiness import ABSENT
 from service_precheck.targets.target import Form, Scheme, Target

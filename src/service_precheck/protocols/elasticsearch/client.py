@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.net import json
+from service_precheck.formats import json
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response, check_header
 from service_precheck.probing.fetch import fetch

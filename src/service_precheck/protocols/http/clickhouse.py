@@ -14,7 +14,8 @@ from service_precheck.core.errors import InvalidInput, NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.net import http1, json, sql
+from service_precheck.formats import json
+from service_precheck.net import http1, sql
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.probing import connections

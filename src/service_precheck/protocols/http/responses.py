@@ -6,12 +6,13 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
-from service_precheck.net import http1, json_rules
+from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import unproven
 from service_precheck.net.http1 import Response
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
+from service_precheck.targets.options import json_rules
 
 from . import patterns
 from .options import Spec

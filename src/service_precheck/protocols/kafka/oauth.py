@@ -7,7 +7,8 @@ from urllib.parse import quote_plus, urlencode
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret, printable
-from service_precheck.net import http1, json
+from service_precheck.formats import json
+from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probing import connections

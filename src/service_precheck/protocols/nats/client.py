@@ -7,8 +7,8 @@ import secrets
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.formats.json import parse_object
 from service_precheck.net import unexpected
-from service_precheck.net.json import parse_object
 from service_precheck.net.stream import Stream
 
 # Without `lang`, a port for routes would take the gate for another server.

@@ -1,7 +1,7 @@
 """The kind of value of `#json=`, for the schemes that read JSON."""
 
 from service_precheck.core.errors import UsageError, invalid
-from service_precheck.net.json_rules import JsonRule
+from service_precheck.targets.options.json_rules import JsonRule
 from service_precheck.targets.values import ValueKind
 
 

@@ -8,9 +8,8 @@ import operator
 import re
 
 from service_precheck.core.errors import invalid
+from service_precheck.formats import json
 from service_precheck.system import threads
-
-from . import json
 
 _QUOTES = ("'", '"')
 # Longer signs come first, because the first one that matches counts.

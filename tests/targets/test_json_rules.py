@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.errors import UsageError
-from service_precheck.net.json_rules import JsonRule, shown, values
+from service_precheck.targets.options.json_rules import JsonRule, shown, values
 
 TOP = {
     "status": "UP",
