@@ -97,11 +97,10 @@ def test_a_newer_gate() -> None:
     assert "is odd [brand-new]" in expect(snapshot, "web", fault).text
 
 
-@pytest.mark.parametrize("start", ["waiting:", "still waiting after 2 h: a: no answer yet;"])
-def test_a_gate_without_fields(start: str) -> None:
-    """For version 0.2.0, the host comes from the pod's arguments, and not from the sentence."""
+def test_a_line_without_fields() -> None:
+    """The host then comes from the pod's arguments, and not from the sentence."""
     snapshot = waiting_for_api("api:80#name=stock")
-    with_log(snapshot, "web", f"{TIME} {start} stock: 10.9.9.9:80 other:1 [refused]")
+    with_log(snapshot, "web", f"{TIME} waiting: stock: 10.9.9.9:80 other:1 [refused]")
     expect(snapshot, "web", API_REFUSES)
 
 

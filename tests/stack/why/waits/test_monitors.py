@@ -166,7 +166,9 @@ def test_a_monitor_whose_application_is_starting(ages: tuple[int, int]) -> None:
 
 def test_a_monitor_with_an_optional_target_in_a_configmap() -> None:
     """An optional target cannot fail the probe, so it does not hide the real cause."""
-    snapshot = monitoring(f"cache: no such name: cache [name-not-found]\n{REFUSED_LOGIN}")
+    snapshot = monitoring(
+        f"cache: no such name: cache [name-not-found] {{optional=true}}\n{REFUSED_LOGIN}"
+    )
     pod = snapshot.manifest("Pod", "web")
     condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 205)
     pod["spec"]["containers"][0]["envFrom"] = [{"configMapRef": {"name": "needs"}}]

@@ -25,9 +25,6 @@ _NOT_BLOCKING = re.compile(rf"{_TIME}(?:ready|optional): (.+)")
 _SKIPPED = re.compile(rf"{_TIME}warning: (.+)")
 _DOWN = re.compile(rf"{_TIME}down: (.+)")
 _NOT_DOWN = re.compile(rf"{_TIME}(?:up|doubtful|degraded|unknown): (.+)")
-# Only version 0.2.0 writes a whole reminder in one line, so these words can no longer change.
-_OLD_REMINDER = re.compile(rf"{_TIME}still waiting after [^:]+: (.+?)(?:; and \d+ more)?$")
-_OLD_SEPARATOR = re.compile(r"(?<=\]); |(?<=no answer yet); ")
 
 
 @dataclass(frozen=True)
@@ -144,9 +141,6 @@ def _of_gate(row: str) -> Iterator[GateLine]:
         yield _not_blocking(found[1])
     elif found := _SKIPPED.match(row):
         yield replace(_not_blocking(found[1]), is_skipped=True)
-    elif found := _OLD_REMINDER.match(row):
-        for words in _OLD_SEPARATOR.split(found[1]):
-            yield from _blocking(words)
     elif row.startswith('{"v":1,"event":'):
         yield from _of_event(row)
 

@@ -26,7 +26,7 @@ from service_precheck.stack.why.reading.containers import (
     container_at,
     containers_of,
 )
-from service_precheck.targets.common_options import ON_LOST, OPTIONAL
+from service_precheck.targets.common_options import ON_LOST
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
@@ -51,11 +51,6 @@ class _Outage:
         if self.node is None:
             return False
         return any(target.host in LOCAL for target in leaves(self.node))
-
-    @property
-    def is_optional(self) -> bool:
-        # Monitors of version 0.5.0 do not mark their lines.
-        return self.line.is_optional or (self.declared is not None and self.declared[OPTIONAL])
 
     @property
     def makes_pod_leave(self) -> bool:
@@ -124,7 +119,7 @@ def _required_outages(cluster: Cluster, monitor: LiveContainer, log: str) -> lis
     if not lines:
         return []
     outages = _outages(lines, monitor, cluster.with_config_maps(monitor.pod))
-    return [outage for outage in outages if not outage.is_optional]
+    return [outage for outage in outages if not outage.line.is_optional]
 
 
 def _lines_that_fail_probe(cluster: Cluster, monitor: LiveContainer, log: str) -> list[GateLine]:
