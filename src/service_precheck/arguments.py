@@ -89,13 +89,10 @@ SUBCOMMANDS = {
     "help": "explain a scheme, an option, a cause or a subcommand",
     "version": "print the version",
 }
-# Subcommands that earlier versions had, or that people expect, and what to do instead.
+# Subcommands that people expect, and what to do instead.
 MISSING_SUBCOMMANDS = {
-    "causes": "write precheck help CAUSE, or precheck help causes for a list",
     "doctor": "write precheck check auto, or for a cluster precheck why",
-    "policy": "install the Helm chart in deploy/chart, or apply deploy/policy.yaml",
     "status": "write precheck check auto, or for a cluster precheck why",
-    "suggest": "write precheck explain auto",
 }
 # The subcommands that do not hold anything back.
 NON_BLOCKING_SUBCOMMANDS = SUBCOMMANDS.keys() - {"check", "wait"}

@@ -97,9 +97,9 @@ def test_a_target_instead_of_a_subcommand_runs_the_gate(words: tuple[str, ...]) 
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("host", ["cache", "mongo", "monitoring"])
+@pytest.mark.parametrize("host", ["back", "cache", "graphql", "mongo", "monitoring"])
 def test_a_host_that_resembles_a_subcommand_runs_the_gate(host: str) -> None:
-    """A word is a misspelt subcommand only if it is one edit away from the subcommand."""
+    """A word is a misspelt subcommand only if its start and its length fit, too."""
     assert precheck(host, "x:99999").stderr.startswith("precheck: 1 error in the input")
 
 
@@ -213,16 +213,12 @@ def test_the_gate_runs_no_subcommand(line: str, subcommand: str) -> None:
 @pytest.mark.parametrize(
     ("line", "replacement"),
     [
-        ("policy", "deploy/chart"),
-        ("policy --image a/b:1 --beta", "deploy/chart"),
-        ("causes refused --in pod", "precheck help CAUSE"),
         ("status", "precheck check auto"),
         ("doctor", "precheck why"),
-        ("suggest", "precheck explain auto"),
     ],
 )
 def test_a_missing_subcommand(line: str, replacement: str) -> None:
-    """An old script or a first guess gets the right command, and waits for no host."""
+    """A first guess gets the right command, and waits for no host."""
     done = precheck(*line.split())
     assert (done.status, done.stdout) == (2, "")
     assert replacement in done.stderr
