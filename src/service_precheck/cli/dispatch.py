@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from contextlib import redirect_stdout
 
 from service_precheck.arguments import SUBCOMMANDS
-from service_precheck.core.errors import UsageError
+from service_precheck.core.errors import UsageError, is_typo
 from service_precheck.engine.state import ExitStatus
 from service_precheck.system import signals
 from service_precheck.system.environment import CAN_RUN_MONITOR, command_name, use_utf_8
@@ -77,15 +77,9 @@ def _refuse(message: str) -> int:
 
 def _similar_subcommand(word: str) -> str:
     """Return the subcommand that a word misspells, or "". A host like `monitoring` is not one."""
-    similar = (
-        subcommand for subcommand in SUBCOMMANDS if _is_one_edit_away(word.lower(), subcommand)
-    )
-    return next(similar, "") if word.isalpha() else ""
-
-
-def _is_one_edit_away(word: str, subcommand: str) -> bool:
-    """Return True if one letter is extra, missing or wrong, or if two neighbors are swapped."""
-    while word and word[:1] == subcommand[:1]:
-        word, subcommand = word[1:], subcommand[1:]
-    swapped = word[:2][::-1] + word[2:]
-    return subcommand in (word[1:], swapped) or subcommand[1:] in (word, word[1:])
+    typed = word.lower()
+    for subcommand in SUBCOMMANDS if word.isalpha() else ():
+        is_alike = typed[0] == subcommand[0] and abs(len(typed) - len(subcommand)) <= 1
+        if is_alike and is_typo(typed, subcommand):
+            return subcommand
+    return ""

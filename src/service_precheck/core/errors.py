@@ -199,6 +199,19 @@ def closest(name: str, known: Iterable[str], likeness: float = 0.6) -> str:
     return names[near[0]] if near else ""
 
 
+def is_typo(name: str, other: str) -> bool:
+    """Return True if two names differ in at most two letters, probably by accident."""
+    from difflib import SequenceMatcher  # noqa: PLC0415 only advice needs it
+
+    # `db-rw` and `db-ro` differ on purpose, and so do `redis1` and `redis2`.
+    words = set(name.split("-")) ^ set(other.split("-"))
+    if len(name) == len(other) and all(len(word) < 4 for word in words):
+        return False
+    opcodes = SequenceMatcher(None, name, other).get_opcodes()
+    slips = "".join(name[a:b] + other[c:d] for tag, a, b, c, d in opcodes if tag != "equal")
+    return len(slips) <= 2 and not any(map(str.isdecimal, slips))
+
+
 def similar(name: str, names: Iterable[str], separator: str = "-") -> list[str]:
     """Return the name that somebody probably meant, or all names that are equally likely.
 

@@ -16,6 +16,7 @@ from importlib import resources
 import jinja2
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.text import duration
 from service_precheck.engine.state import State
 from service_precheck.report import words
 from service_precheck.targets.groups import GroupKind
@@ -80,7 +81,7 @@ def render(health: Health) -> str:
         members_of=_members,
         summary_of=words.brief_reason,
         since_of=headline.since,
-        duration=_duration,
+        duration=duration,
         latency=_latency,
         utc=lambda at: datetime.fromtimestamp(at, UTC),
     )
@@ -106,11 +107,3 @@ def _latency(seconds: float) -> str:
     if seconds >= 1:
         return f"{seconds:.1f} s"
     return f"{seconds * 1000:.0f} ms" if seconds >= 0.01 else f"{seconds * 1000:.2g} ms"
-
-
-def _duration(seconds: float) -> str:
-    """Return a duration in a single unit: `90 s`, `12 min`, `5 h`, `3 days`."""
-    for size, unit in ((86400, "days"), (3600, "h"), (60, "min")):
-        if seconds >= 2 * size:
-            return f"{seconds // size:.0f} {unit}"
-    return f"{seconds:.0f} s"

@@ -21,6 +21,7 @@ from typing import NamedTuple
 from service_precheck.catalogue.lookup import service_named
 from service_precheck.connections.connection import Connection, Remedy, Sources, Unsupported, doubt
 from service_precheck.core.secrets import NO_PASSWORD, Password
+from service_precheck.core.text import listed
 from service_precheck.discovery.servers.addresses import Place
 from service_precheck.discovery.servers.index import ServerIndex
 from service_precheck.discovery.settings.names import Key, key_named
@@ -243,13 +244,13 @@ class _Partners:
     def _doubts(self, prefix: Prefix, source: str) -> Iterator[Unsupported]:
         """Yield the reasons why the password in `source` may be for another server or user."""
         if names := self._two_servers(self._prefixes.shared) or self._two_servers(prefix):
-            problem = f"{_and(names)} name different servers"
+            problem = f"{listed(map(shown, names))} name different servers"
             yield doubt(f"{problem}, so {shown(source)} could belong to either", Remedy.PASSWORD)
         users = self._with_values([prefix], _USERS)
         passwords = self._with_values([prefix], _PASSWORDS + _PASSWORD_FILES)
         for names, remedy in ((users, Remedy.USER), (passwords, Remedy.PASSWORD)):
             if len({self._settings.exact[name] for name in names}) > 1:
-                yield doubt(f"{_and(names)} differ", remedy)
+                yield doubt(f"{listed(map(shown, names))} differ", remedy)
         has_user = users or self._connection.user or self._connection.default_user
         if self._rules.needs_user and not has_user:
             yield doubt(f"no setting names the user for {shown(source)}", Remedy.USER)
@@ -289,7 +290,3 @@ class _Partners:
         letters = (name for ending in endings for name in partner_names(prefix, ending))
         others = (self._address.name, _PGPASSFILE)
         return [name for name in self._settings.named(letters) if name not in others]
-
-
-def _and(names: Sequence[str]) -> str:
-    return " and ".join(map(shown, names))

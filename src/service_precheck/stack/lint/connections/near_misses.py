@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from service_precheck.core.errors import similar
+from service_precheck.core.errors import is_typo, similar
 from service_precheck.stack.model.names.hosts import Place, set_of, set_with_pod
-from service_precheck.stack.model.names.spelling import is_typo, lookalikes, namesakes
+from service_precheck.stack.model.names.spelling import lookalikes, namesakes
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service

@@ -6,14 +6,14 @@ import posixpath
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from service_precheck.core.errors import similar
+from service_precheck.core.errors import is_typo, similar
 from service_precheck.reading import TARGETS_VARIABLE
 from service_precheck.stack.lint.findings import Finding, Level, Rule, either, missing
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvFrom, EnvVar, Source, SourceKind
 from service_precheck.stack.model.containers.gates import GateCall, gate, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
-from service_precheck.stack.model.names.spelling import is_typo, lookalikes
+from service_precheck.stack.model.names.spelling import lookalikes
 from service_precheck.stack.model.objects.configs import Config
 from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.model.producers.creators import has_creator

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from difflib import SequenceMatcher
 from functools import lru_cache
 from heapq import nlargest
 from itertools import chain, islice
@@ -36,17 +35,6 @@ def lookalikes(kind: str, namespace: str, name: str, stack: Stack) -> list[Objec
 def namesakes(kind: str, name: str, stack: Stack) -> list[Object]:
     """Return a few objects that have a name, in any namespace."""
     return _by_name(stack).get((kind, name), [])[:MAX_RESULTS]
-
-
-def is_typo(name: str, other: str) -> bool:
-    """Return True if two names differ in at most two letters, probably by accident."""
-    # `db-rw` and `db-ro` differ on purpose, and so do `redis1` and `redis2`.
-    words = set(name.split("-")) ^ set(other.split("-"))
-    if len(name) == len(other) and all(len(word) < 4 for word in words):
-        return False
-    opcodes = SequenceMatcher(None, name, other).get_opcodes()
-    slips = "".join(name[a:b] + other[c:d] for tag, a, b, c, d in opcodes if tag != "equal")
-    return len(slips) <= 2 and not any(map(str.isdecimal, slips))
 
 
 @once_per_stack

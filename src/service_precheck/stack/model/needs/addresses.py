@@ -9,6 +9,7 @@ from dataclasses import replace
 from itertools import chain
 from pathlib import PurePosixPath
 
+from service_precheck.core.errors import is_typo
 from service_precheck.discovery.servers.addresses import DATABASE_FILES
 from service_precheck.discovery.settings.names import Key, key_named
 from service_precheck.reading import TARGETS_VARIABLE
@@ -27,7 +28,7 @@ from service_precheck.stack.model.containers.settings import (
     in_variables,
 )
 from service_precheck.stack.model.names.hosts import place_of, service_at, set_with_pod
-from service_precheck.stack.model.names.spelling import is_typo, lookalikes
+from service_precheck.stack.model.names.spelling import lookalikes
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable, Iterator
 from itertools import combinations
 
-from service_precheck.stack.model.names.spelling import is_typo
+from service_precheck.core.errors import is_typo
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.operators.releases import Release
