@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from harness.command_line import understand
 from harness.guides import ROOT
 from service_precheck.cli import dispatch
-from service_precheck.cli.gate import understand
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.kubernetes.locate import locate
 from service_precheck.net.attempt import Attempt, Shared

@@ -23,7 +23,7 @@ from typing import Any
 
 from bench.competitors import GATE, NSLOOKUP, WAIT4X
 from bench.launch import Failed
-from service_precheck.cli.gate import understand
+from harness.command_line import understand
 from service_precheck.protocols.http.options import JSON
 from service_precheck.targets.groups import Group, Node, leaves
 from service_precheck.targets.target import Target

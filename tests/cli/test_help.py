@@ -8,10 +8,10 @@ import sys
 
 import pytest
 
+from harness.command_line import understand
 from harness.process import CLI, GATE, SOURCE, call, run
 from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, spellings
 from service_precheck.cli import dispatch
-from service_precheck.cli.gate import understand
 from service_precheck.cli.help import known_words
 from service_precheck.cli.subcommands import overview
 from service_precheck.targets import schemes

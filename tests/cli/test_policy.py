@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.command_line import understand
 from harness.guides import ROOT
 from harness.process import Gate, run
 from service_precheck.arguments import RESTART_FILE
 from service_precheck.cli.annotations import is_restarted, reason_to_open
-from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError
 from tools.deploy import generated
 

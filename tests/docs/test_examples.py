@@ -14,12 +14,12 @@ from typing import Any
 import pytest
 import yaml
 
+from harness.command_line import understand
 from harness.fixtures import Enter
 from harness.names import ScriptedDNS
 from harness.netns import Etc, NetworkNamespace, resolv_conf
 from harness.process import PIP, Gate, run
 from service_precheck.cli import monitor
-from service_precheck.cli.gate import understand
 from service_precheck.cli.sources import Request
 from service_precheck.core.project import DEFAULT_IMAGE
 from service_precheck.targets.common_options import ON_LOST

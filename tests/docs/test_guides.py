@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 import yaml
 
+from harness.command_line import understand
 from harness.guides import DOCS, ROOT, blocks, guide
 from harness.process import CLI, run
-from service_precheck.cli.gate import understand
 
 RUN = re.compile(r"<!-- run -->\n```console\n\$ precheck (.*?)\n(.*?)```", re.DOTALL)
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]

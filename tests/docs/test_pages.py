@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from harness.command_line import understand
 from service_precheck.arguments import WAIT_FOR
-from service_precheck.cli.gate import understand
 from service_precheck.cli.subcommands import overview
 from service_precheck.core.project import REPOSITORY
 

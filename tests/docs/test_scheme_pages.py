@@ -10,9 +10,9 @@ import pytest
 import yaml
 
 from docgen import scheme_tables
+from harness.command_line import understand
 from harness.guides import DOCS
 from service_precheck import reading
-from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError, suggestion
 from service_precheck.targets import schemes
 from service_precheck.targets.common_options import COMMON

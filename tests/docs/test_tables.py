@@ -11,9 +11,9 @@ import pytest
 import service_precheck
 from bench import docs_tables as all_tables
 from docgen import docs_tables, scheme_tables
+from harness.command_line import understand
 from harness.process import CLI, GATE, run
 from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, variable
-from service_precheck.cli import gate as cli
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
@@ -103,7 +103,7 @@ def test_examples_of_schemes_are_targets() -> None:
     for name in schemes.BUILT_IN:
         scheme = schemes.load(name)
         assert scheme is not None
-        cli.understand([scheme.example], {})
+        understand([scheme.example], {})
 
 
 @pytest.mark.slow

@@ -8,10 +8,10 @@ import shlex
 
 import pytest
 
+from harness.command_line import understand
 from harness.guides import ROOT
 from harness.process import GATE, run
 from harness.wait_scripts import LINES, PAGE, starting
-from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError, suggestion
 
 ROWS = [(line.old, line.new) for line in LINES]

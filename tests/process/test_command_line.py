@@ -13,11 +13,11 @@ from pathlib import Path
 
 import pytest
 
+from harness.command_line import understand
 from harness.fixtures import Enter
 from harness.process import CLI, PATIENT_GATE, SOURCE, Finished, Gate, run
 from harness.sockets import Server, hang, say
 from service_precheck.arguments import GATE_OPTIONS, variable
-from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError
 from service_precheck.core.project import VERSION
 from service_precheck.targets.advice.foreign_syntax import _FOREIGN_OPTIONS

@@ -13,9 +13,9 @@ import pytest
 import yaml
 
 from harness.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
+from harness.command_line import understand
 from harness.process import CLI, Finished, call, run
 from service_precheck.cli import lint as subcommand
-from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError
 from service_precheck.kubernetes import locate
 from service_precheck.stack.inputs.manifests import read_stacks

@@ -8,7 +8,6 @@ from typing import Any, NoReturn
 
 from service_precheck.arguments import (
     ANNOTATIONS_OPTION,
-    GATE,
     GATE_OPTIONS,
     HELP_COLUMNS,
     TERMINATION_LOG,
@@ -216,12 +215,6 @@ def report_errors(error: UsageError, options: Mapping[str, Any]) -> ExitStatus:
     output.write(output.STDERR, wrapped_for_terminal(text))
     TerminationLog(options["termination-log"]).write(text)
     return ExitStatus.INVALID_INPUT
-
-
-def understand(arguments: list[str], environment: Mapping[str, str]) -> Request:
-    """Read a command line of the gate without running it. Raises UsageError."""
-    parsed = read_gate_arguments(arguments, environment)
-    return read_request(GATE, arguments, parsed, environment, probed=False, allows_skipping=True)
 
 
 def help_text() -> str:

@@ -6,7 +6,7 @@ import shlex
 
 import pytest
 
-from service_precheck.cli.gate import understand
+from harness.command_line import understand
 from service_precheck.core.errors import UsageError, suggestion
 from service_precheck.stack.shell.suggestions import suggest, suggest_for_variables
 from tests.protocols.kube.documented import TRANSLATIONS
