@@ -51,7 +51,7 @@ format: .venv/dev.stamp ## format the code, and apply the linter's automatic fix
 check: .venv/dev.stamp ## check the format, the linter's rules, types, imports and workflows
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
-	$(BIN)/mypy $(wildcard src tests harness tools image bench docgen)
+	$(BIN)/mypy src harness tools image bench docgen
 	$(BIN)/mypy --platform darwin --no-warn-unreachable --cache-dir .mypy_cache/macos src
 	$(BIN)/lint-imports
 	$(BIN)/zizmor --offline --quiet --strict-collection .github/workflows action.yml

@@ -248,7 +248,7 @@ def test_wait_changes_no_settings_of_the_process(
     during = []
     start = threads.spawn
 
-    def spawn(*arguments: Any) -> threading.Thread:  # noqa: ANN401 the arguments of the real function
+    def spawn(*arguments: Any) -> threading.Thread:
         during.append(settings())
         return start(*arguments)
 

@@ -8,7 +8,6 @@ import sys
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import assert_type
 
 import pytest
 from fastapi import FastAPI
@@ -37,7 +36,7 @@ def test_fastapi(health: Monitor) -> None:
     """You can add routes after `wrap`. Earlier middleware does not see the two endpoints."""
     app = FastAPI()
     app.add_middleware(TrustedHostMiddleware, allowed_hosts=["shop.example"])
-    assert assert_type(health.wrap(app), FastAPI) is app
+    assert health.wrap(app) is app
     assert type(app) is FastAPI
 
     @app.get("/")
@@ -74,7 +73,7 @@ def test_fastapi_starts_in_each_test(health: Monitor) -> None:
 def test_flask(health: Monitor) -> None:
     """The application stays a Flask object, so its commands and its test client work."""
     app = health.wrap(Flask("shop"))
-    assert type(assert_type(app, Flask)) is Flask
+    assert type(app) is Flask
     app.config["SERVER_NAME"] = "shop.example"
     assert app.test_client().get("/livez", headers={"host": "10.0.0.7"}).text == "pass\n"
     assert app.test_client().get("/other").status_code == 404

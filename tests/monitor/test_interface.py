@@ -12,7 +12,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
-from typing import assert_type
 from urllib.request import urlopen
 
 import pytest
@@ -208,8 +207,8 @@ def test_one_port_on_two_addresses() -> None:
             urlopen(f"http://{host}:{port}/livez", timeout=60).close()
 
 
-def test_types() -> None:
-    """The decorator `check` keeps the types of functions. mypy checks this."""
+def test_a_check_stays_callable() -> None:
+    """The decorator `check` returns a function with the same result."""
     with closing(Monitor(TARGET)) as health:
 
         @health.check
@@ -220,8 +219,29 @@ def test_types() -> None:
         async def awaited() -> int:
             return 2
 
-        assert assert_type(plain(), int) == 1
-        assert assert_type(asyncio.run(awaited()), int) == 2
+        assert plain() == 1
+        assert asyncio.run(awaited()) == 2
+
+
+@pytest.mark.slow
+def test_types(tmp_path: Path) -> None:
+    """For mypy, `check` keeps the type of a function, and `wrap` that of an application."""
+    api = pytest.importorskip("mypy.api")
+    program = """
+import asyncio, fastapi, flask, service_precheck
+from typing import assert_type
+health = service_precheck.Monitor("db")
+@health.check
+def plain() -> int: return 1
+@health.check(optional=True)
+async def awaited() -> int: return 2
+assert_type(plain(), int)
+assert_type(asyncio.run(awaited()), int)
+assert_type(health.wrap(fastapi.FastAPI()), fastapi.FastAPI)
+assert_type(health.wrap(flask.Flask("shop")), flask.Flask)
+"""
+    report, _, status = api.run(["--cache-dir", str(tmp_path), "-c", program])
+    assert status == 0, report
 
 
 def test_a_read_after_wait_agrees_with_it() -> None:

@@ -234,7 +234,7 @@ sys.exit(reply.error or None)
     return requests
 
 
-def _has_field(manifest: Any, selector: str) -> bool:  # noqa: ANN401 any JSON value
+def _has_field(manifest: Any, selector: str) -> bool:
     path, _, value = selector.partition("=")
     for name in path.split(".") if path else ():
         manifest = manifest.get(name, {})

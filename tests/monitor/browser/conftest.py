@@ -59,7 +59,7 @@ class Page:
         self.health = health
         self.browser.execute_async_script("update().then(arguments[0])")
 
-    def run(self, script: str, *arguments: object) -> Any:  # noqa: ANN401 JavaScript decides
+    def run(self, script: str, *arguments: object) -> Any:
         """Run a script in the page, and return its result."""
         return self.browser.execute_script(script, *arguments)
 

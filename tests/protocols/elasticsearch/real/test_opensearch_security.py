@@ -60,7 +60,7 @@ class Client:
     def target(self, login: str = f"app:{PASSWORD}@", rest: str = "") -> str:
         return f"elasticsearch://{login}{self.node.place}#ca={self.authority.file}{rest}"
 
-    def driver(self, login: str = f"app:{PASSWORD}@", **more: object) -> Any:  # noqa: ANN401 it has no types
+    def driver(self, login: str = f"app:{PASSWORD}@", **more: object) -> Any:
         options: dict[str, Any] = {
             "http_auth": tuple(login[:-1].split(":")) if login else None,
             "use_ssl": True,

@@ -67,7 +67,7 @@ def target(node: Node, rest: str = "", login: str = "") -> str:
     return f"elasticsearch://{login}{node.place}{rest}"
 
 
-def driver(node: Node) -> Any:  # noqa: ANN401 the driver has no types
+def driver(node: Node) -> Any:
     return opensearchpy.OpenSearch(
         [{"host": "127.0.0.1", "port": node.port}], timeout=10, max_retries=0
     )

@@ -92,7 +92,7 @@ def _mysql() -> Iterator[MySQL]:
         yield server
 
 
-def works(server: MariaDB, user: str = "app", **how: Any) -> bool:  # noqa: ANN401 the driver's own
+def works(server: MariaDB, user: str = "app", **how: Any) -> bool:
     """Return True if PyMySQL can log in."""
     login = {"host": server.host, "port": server.port, "user": user}
     # Encode the password in UTF-8 here, because PyMySQL would encode it in Latin-1.

@@ -77,7 +77,7 @@ def db(request: pytest.FixtureRequest) -> MariaDB:
     return server
 
 
-def driver(server: MariaDB, *statements: str, **login: Any) -> bool:  # noqa: ANN401 the driver's own
+def driver(server: MariaDB, *statements: str, **login: Any) -> bool:
     """Return True if an application that uses PyMySQL can log in and execute these statements."""
     where = {"host": server.host, "port": server.port, "password": "geheim-17"}
     try:
