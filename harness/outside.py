@@ -16,7 +16,6 @@ import functools
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from types import SimpleNamespace
 from typing import Any
 from urllib.parse import quote
 
@@ -24,7 +23,7 @@ import pytest
 
 from service_precheck.core import secrets
 from service_precheck.core.verdict import Verdict
-from service_precheck.formats import json, yaml
+from service_precheck.formats import json
 from service_precheck.net import grpc, http1, http2, protobuf
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Location
@@ -190,8 +189,6 @@ def _followed(original: Callable[..., Location | None]) -> Callable[..., Locatio
 def outside() -> Iterator[None]:
     """Fail if text from outside enters a message without `printable`."""
     with pytest.MonkeyPatch.context() as patch:
-        # The operator writes kubeconfig files, so their texts are not from outside.
-        patch.setattr(yaml, "json", SimpleNamespace(**vars(json)))
         for owner, name, change in (
             (Stream, "_taken", _marks_result),
             (Stream, "write", _written),

@@ -62,8 +62,8 @@ OMITTED_MODULES = (
     # Python versions of C modules
     *("_pydatetime", "_pydecimal", "_pyio"),
 )
-# Only the image `full` has XML for botocore, and SQLite and East Asian encodings for databases.
-FULL_MODULES = ("xml", "sqlite3", "_sqlite3", "_codecs_*", "_multibytecodec")
+# Only the image `full` has SQLite and East Asian encodings, for databases.
+FULL_MODULES = ("sqlite3", "_sqlite3", "_codecs_*", "_multibytecodec")
 # Files of wheels that are not in the image: scripts, and botocore's descriptions of all AWS
 # services that provide no credentials (17 MB).
 OMITTED_FILES = re.compile(r"[^/]+\.data/scripts/|botocore/data/(?!(signin|sso|sso-oidc|sts)/).+/")

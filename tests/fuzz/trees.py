@@ -14,7 +14,8 @@ from typing import Any
 import yaml
 
 from harness.mutation import mutate
-from service_precheck.stack.inputs.documents import InvalidYaml, load
+from service_precheck.formats.text import InvalidText
+from service_precheck.stack.inputs.documents import load
 
 _HEADER = re.compile(rb"(?m)^==> ((?:\.?\w[\w.-]*/){0,5}\.?\w[\w.-]*) <==\n")
 _TEXTS = (
@@ -76,7 +77,7 @@ def change_yaml(data: bytes, random: Random) -> bytes:
     """Change the values or the structure of some YAML, and keep its syntax valid."""
     try:
         documents = [document for document, _ in load(data.decode(errors="replace"))]
-    except InvalidYaml:
+    except InvalidText:
         return mutate(data, random)
     places = list(_places(documents))
     # A run is slow, so it gets many changes. But one wrong structure can hide all others.

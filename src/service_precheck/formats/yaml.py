@@ -1,86 +1,136 @@
-"""Parse a configuration file, which is YAML or JSON.
+"""Build the values of YAML documents from the events of PyYAML's parser.
 
-This module uses only PyYAML's events. Its loaders would turn some names into dates or numbers, and
-the fast one crashes on deep nesting. Here, a word without quotes becomes null, a boolean, an
-integer or a string.
+PyYAML's own composer rejects an anchor that is defined twice, which YAML allows. It also crashes on
+a very deep document, does not limit aliases, and turns some names into dates or numbers.
 """
 
+import json
 import re
-from collections.abc import Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterator
 
 import yaml
 
-from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from .json import MAX_DEPTH
+from .text import InvalidText
 
-from . import json
-
-_WORDS = {
-    spelling: value
-    for value, words in ((None, "~ null"), (True, "true yes on"), (False, "false no off"))
-    for word in words.split()
-    for spelling in (word, word.upper(), word.capitalize())
-}
-# Only integers that are valid in JSON. A word like 007 keeps its leading zeros.
-_INTEGER = re.compile(r"0|-?[1-9][0-9]{0,17}")
-# The loader written in C is twenty times as fast, but some installations lack it.
+# Aliases may make a text this many times as long. A short text may grow to FREE_LENGTH characters.
+MAX_GROWTH, FREE_LENGTH = 20, 1_000_000
+# libyaml is about ten times as fast, but not every PyYAML has it.
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+# JSON writes an emoji as two escapes, which libyaml rejects.
+_SURROGATE_PAIR = re.compile(r"\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}", re.ASCII)
 
 
-def read(text: str, path: str) -> object:
-    """Return the first document in the text of the file at `path`, or None if there is none.
+class Documents:
+    """The values of the documents in a text. Iterate once; that raises InvalidText.
 
-    Raises NotReady (`local`) if any document is invalid.
+    `read_word` returns the value of a scalar without quotes, because programs differ in that.
+    `lines` has the line of each mapping that has been built, by its `id`.
     """
-    with suppress(ValueError):
-        return json.parse(text.encode())
-    try:
-        events = yaml.parse(text, _LOADER)
-        starts = (event for event in events if isinstance(event, yaml.NodeEvent))
-        documents = [_value(start, events, {}, 0) for start in starts]
-    except (yaml.YAMLError, ValueError) as error:
-        raise blocked(Cause.LOCAL, f"{path} is not valid YAML") from error
-    return documents[0] if documents else None
 
+    def __init__(self, text: str, read_word: Callable[[str], object]) -> None:
+        self._text = text
+        self._read_word = read_word
+        self._events = yaml.parse(_with_emojis(text), _LOADER)
+        self._max_size = max(FREE_LENGTH, MAX_GROWTH * len(text))
+        # The rough number of characters so far, with aliases replaced by their values.
+        self._size = 0
+        self._deepest = 0
+        # The value of each anchor, with its size and its number of levels.
+        self._anchors: dict[str | None, tuple[object, int, int]] = {}
+        self.lines: dict[int, int] = {}
 
-def _value(
-    start: yaml.NodeEvent, events: Iterator[yaml.Event], anchors: dict[str, object], depth: int
-) -> object:
-    """Return the value that begins with an event. Raises ValueError if it is nested too deeply."""
-    if depth > json.MAX_DEPTH:
-        raise ValueError("nested too deeply")
-    if isinstance(start, yaml.AliasEvent):
-        return anchors.get(str(start.anchor))
-    value: object
-    if isinstance(start, yaml.ScalarEvent):
-        value = _plain(start.value) if start.implicit[0] else start.value
-    else:
-        items = []
-        while isinstance(event := next(events), yaml.NodeEvent):
-            items.append(_value(event, events, anchors, depth + 1))
-        value = items if isinstance(start, yaml.SequenceStartEvent) else _mapping(items)
-    if start.anchor:
-        anchors[start.anchor] = value
-    return value
+    def __iter__(self) -> Iterator[object]:
+        try:
+            for event in self._events:
+                if isinstance(event, yaml.NodeEvent):
+                    yield self._value(event, 0)
+        except yaml.MarkedYAMLError as error:
+            line = _line_of_error(error, self._text)
+            raise InvalidText(f"this is not valid YAML: {error.problem}", line) from None
+        except yaml.reader.ReaderError as error:
+            line = self._text.encode().count(b"\n", 0, error.position) + 1
+            raise InvalidText("this is not valid YAML: it has a control character", line) from None
 
+    def _value(self, event: yaml.NodeEvent, depth: int) -> object:
+        if event.anchor is None:
+            return self._content(event, depth)
+        if isinstance(event, yaml.AliasEvent):
+            if event.anchor not in self._anchors:
+                raise InvalidText("an alias has no complete anchor before it", _line(event))
+            value, size, levels = self._anchors[event.anchor]
+            self._grow(event, size, depth + levels)
+            return value
+        size, deepest = self._size, self._deepest
+        self._deepest = depth
+        value = self._content(event, depth)
+        self._anchors[event.anchor] = value, self._size - size, self._deepest - depth
+        self._deepest = max(deepest, self._deepest)
+        return value
 
-def _mapping(items: list[object]) -> dict[str, object]:
-    """Return the mapping whose keys and values alternate in a list."""
-    mapping: dict[str, object] = {}
-    for key, value in zip(items[::2], items[1::2], strict=True):
-        if isinstance(key, list | dict):
-            # With aliases, its text could fill the memory.
-            continue
-        if key == "<<":
-            for merged in value if isinstance(value, list) else [value]:
-                if isinstance(merged, dict):
-                    mapping = merged | mapping
-        else:
+    def _content(self, event: yaml.NodeEvent, depth: int) -> object:
+        if isinstance(event, yaml.ScalarEvent):
+            self._size += 1 + len(event.value)
+            is_plain = event.implicit[0] or str(event.tag).endswith((":int", ":bool"))
+            return self._read_word(event.value) if is_plain else event.value
+        self._grow(event, 1, depth)
+        if isinstance(event, yaml.SequenceStartEvent):
+            return [self._value(child, depth + 1) for child in self._children()]
+        return self._mapping(event, depth)
+
+    def _children(self) -> Iterator[yaml.NodeEvent]:
+        """Yield the first event of each node, until the current list or mapping ends."""
+        for event in self._events:
+            if not isinstance(event, yaml.NodeEvent):
+                return
+            yield event
+
+    def _mapping(self, start: yaml.NodeEvent, depth: int) -> dict[str, object]:
+        mapping: dict[str, object] = {}
+        children = self._children()
+        for child in children:
+            key = self._value(child, depth + 1)
+            value = self._value(next(children), depth + 1)
+            if key == "<<":
+                for merged in listed(value):
+                    mapping = merged | mapping if isinstance(merged, dict) else mapping
+                continue
+            if isinstance(key, (dict, list)):
+                raise InvalidText("this is not valid YAML: a key is not text", _line(start))
             mapping[str(key)] = value
-    return mapping
+        self.lines[id(mapping)] = _line(start)
+        return mapping
+
+    def _grow(self, event: yaml.Event, size: int, depth: int) -> None:
+        self._size += size
+        self._deepest = max(self._deepest, depth)
+        if self._size > self._max_size:
+            raise InvalidText("the YAML aliases expand to too much text", _line(event))
+        if depth > MAX_DEPTH:
+            raise InvalidText(f"the YAML has more than {MAX_DEPTH} levels", _line(event))
 
 
-def _plain(word: str) -> object:
-    """Return the value of a word that has no quotes."""
-    return int(word) if _INTEGER.fullmatch(word) else _WORDS.get(word, word or None)
+def listed(value: object) -> list[object]:
+    """Return a list as it is, nothing for null, and any other value as the only item."""
+    if value is None:
+        return []
+    return value if isinstance(value, list) else [value]
+
+
+def _line_of_error(error: yaml.MarkedYAMLError, text: str) -> int:
+    mark = error.problem_mark
+    if error.context in ("while scanning a quoted scalar", "while scanning a simple key"):
+        # The scanner notices a missing quote or colon only in a later line.
+        mark = error.context_mark
+    if mark is None:
+        return 1
+    last = text.rstrip().count("\n")
+    return min(mark.line, last) + 1
+
+
+def _line(event: yaml.Event) -> int:
+    return event.start_mark.line + 1 if event.start_mark else 1
+
+
+def _with_emojis(text: str) -> str:
+    return _SURROGATE_PAIR.sub(lambda pair: json.loads(f'"{pair[0]}"'), text)

@@ -14,7 +14,8 @@ from pathlib import Path
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.formats.yaml import read
+from service_precheck.formats.text import InvalidText
+from service_precheck.formats.yaml import Documents
 from service_precheck.system.files import read_whole
 
 from .objects import Json, part, parts, text
@@ -22,6 +23,12 @@ from .objects import Json, part, parts, text
 # The most bytes that a kubeconfig file may have. Even one with hundreds of clusters and their
 # certificates has only about 1 MiB.
 MAX_FILE_BYTES = 8 << 20
+# Other words stay text, so a name like 007 keeps its zeros.
+_WORDS = {
+    **dict.fromkeys(("", "~", "null")),
+    **dict.fromkeys(("true", "yes", "on"), True),
+    **dict.fromkeys(("false", "no", "off"), False),
+}
 
 
 class Entry:
@@ -146,9 +153,17 @@ class Files:
 
 
 def _read(path: str) -> Json:
-    value = read(read_whole(path, MAX_FILE_BYTES), path)
+    try:
+        value, *_ = *Documents(read_whole(path, MAX_FILE_BYTES), _read_word), None
+    except InvalidText as error:
+        raise blocked(Cause.LOCAL, f"{path} is not valid YAML (line {error.line})") from None
     if value is None:
         return {}
     if not isinstance(value, dict):
         raise blocked(Cause.LOCAL, f"{path} is not a kubeconfig file")
     return value
+
+
+def _read_word(word: str) -> object:
+    is_integer = re.fullmatch(r"0|-?[1-9][0-9]{0,17}", word)
+    return int(word) if is_integer else _WORDS.get(word.lower(), word)

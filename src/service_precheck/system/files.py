@@ -19,6 +19,8 @@ from .environment import secret_problem
 
 # Even the token of a large directory has only a few KiB.
 MAX_SECRET_BYTES = 65_536
+# The limit for `--env-file` and `auto#file=`
+MAX_SETTINGS_BYTES = 256 * 1024
 if sys.platform == "win32":
     NONBLOCKING = 0
 else:
@@ -80,10 +82,12 @@ def read_text(path: str) -> str:
 
 def read_whole(path: str, max_bytes: int) -> str:
     """Return the text of a file that has at most `max_bytes` bytes."""
+    from service_precheck.formats import text  # noqa: PLC0415 most runs read no file
+
     try:
-        return read_bytes(path, max_bytes).decode()
-    except UnicodeDecodeError as error:
-        raise blocked(Cause.LOCAL, f"{path} is not valid UTF-8") from error
+        return text.decoded(read_bytes(path, max_bytes))
+    except text.InvalidText:
+        raise blocked(Cause.LOCAL, f"{path} is not valid UTF-8") from None
 
 
 def read_bytes(path: str, max_bytes: int) -> bytes:

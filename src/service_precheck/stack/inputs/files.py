@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import json
 import os
 import re
@@ -11,11 +10,12 @@ import sys
 from pathlib import Path
 
 from service_precheck.core.errors import invalid
+from service_precheck.formats.text import InvalidText, decoded
 from service_precheck.kubernetes.objects import Json, part, text
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.targets.masking import mask
 
-from .documents import InvalidYaml, load
+from .documents import load
 from .helm import Chart, templates_by_line
 from .skipped_inputs import BrokenFile, SkippedInput, SkipReason
 
@@ -123,7 +123,7 @@ class ManifestFiles:
         try:
             for manifest, line in load(source):
                 self._add_document(manifest, path, line, templates.get(line, ""))
-        except InvalidYaml as error:
+        except InvalidText as error:
             nearby = source.split("\n")[max(error.line - 2, 0) : error.line]
             if path != STDIN and any(map(_MARKUP.search, nearby)):
                 self._skip(SkipReason.TEMPLATE, path)
@@ -175,9 +175,8 @@ def _looks_like_manifest(source: str) -> bool:
 
 
 def _decoded(data: bytes) -> str:
-    """Return the text of a file. Windows PowerShell writes UTF-16."""
-    encoding = "utf-16" if data.startswith(codecs.BOM_UTF16) else "utf-8-sig"
-    return data.decode(encoding, "replace").replace("\r\n", "\n")
+    """Return the text of a file. In a folder, one of another tool may have any encoding."""
+    return decoded(data, "replace").replace("\r\n", "\n")
 
 
 def _without_ciphertext(manifest: Json) -> Json:

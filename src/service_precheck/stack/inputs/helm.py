@@ -13,10 +13,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from service_precheck.core.errors import invalid
+from service_precheck.formats.text import InvalidText, decoded
 from service_precheck.kubernetes.objects import text
 from service_precheck.targets.masking import mask
 
-from .documents import InvalidYaml, load
+from .documents import load
 
 # The parser counts each of these as the end of a line.
 _LINE_BREAK = re.compile("[\n\r\x85\u2028\u2029]")
@@ -48,8 +49,8 @@ class Chart:
     def read(cls, folder: str) -> Chart:
         """Return the chart in a folder. Raises UsageError."""
         try:
-            ((fields, _),) = load(Path(folder, "Chart.yaml").read_text(encoding="utf-8"))
-        except (OSError, ValueError, InvalidYaml):
+            ((fields, _),) = load(decoded(Path(folder, "Chart.yaml").read_bytes()))
+        except (OSError, ValueError, InvalidText):
             problem = "the folder of --chart has no readable Chart.yaml"
             advice = "name the folder that you pass to helm template"
             raise invalid(problem, advice, given=mask(folder)) from None
