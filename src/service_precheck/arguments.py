@@ -33,6 +33,12 @@ RESTART_FILE = "restarts-always"
 FROM = Option(
     "from", PATH, "read targets from a file, one per line; - means standard input", many=True
 )
+ENV_FILE = Option(
+    "env-file",
+    PATH,
+    "set the variables in this dotenv file, unless they are set already",
+    many=True,
+)
 GATE_OPTIONS = (
     Option(
         "timeout",
@@ -54,6 +60,7 @@ GATE_OPTIONS = (
     Option("verbose", FLAG, "show every attempt", False),
     Option("quiet", FLAG, "show only failures", False),
     FROM,
+    ENV_FILE,
     Option(
         "annotations",
         PATH,

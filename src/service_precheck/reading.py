@@ -8,8 +8,10 @@ namespace for `kube://pod#all`.
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
+from service_precheck.core.file_settings import NO_FILES, FileSettings
 from service_precheck.system.environment import HAS_UNIX_SOCKETS
 from service_precheck.targets import app_image
 from service_precheck.targets.building.tree import Builder, Validate
@@ -45,19 +47,24 @@ def parse_all(
     probed: bool = True,
     allows_skipping: bool = False,
     in_annotation: bool = False,
+    files: FileSettings | None = None,
 ) -> Group:
     """Return `all(...)` of the targets in `texts`. Raises UsageError for all invalid texts.
 
     Each text comes with its place, such as "argument 2". The values of variables, as in
-    `env(DB_HOST):5432`, come from `environment`. If the targets will be `probed`, the variables
-    with their passwords must be set there, too, and libpq's variables apply. The files that
-    options name must then be valid.
+    `env(DB_HOST):5432`, come from `environment`, or else from the `files` of `auto#file=`, which
+    this reads unless the caller has. If the targets will be `probed`, the variables with their
+    passwords must be set, too, and libpq's variables apply. The files that options name must then
+    be valid.
 
     With `allows_skipping`, a missing or unusable value is not an error under `#on-timeout=start`.
     See `Target.unusable`. With `in_annotation`, no target may run a program. The target `auto`
     stays as it is, until the caller passes the result to `expanded`.
     """
-    variables = Variables(environment or {})
+    texts, environment = list(texts), environment or {}
+    plain = builder_for(Variables(environment), probed=probed, allows_skipping=allows_skipping)
+    files = files or _files_for_variables([text for text, _ in texts], plain)
+    variables = Variables(environment, files=files)
     builder = builder_for(variables, probed=probed, allows_skipping=allows_skipping)
     members: list[Node] = []
     errors: list[InvalidInput] = []
@@ -65,7 +72,7 @@ def parse_all(
         try:
             if in_annotation:
                 _reject_switch(text)
-            members.append(_read(text, builder))
+            members.append(_read(text, plain if names_files(text) else builder))
             if in_annotation:
                 _reject_programs(members[-1])
             if probed:
@@ -87,24 +94,50 @@ def parse_all(
     return Group(GroupKind.ALL, len(members), _with_distinct_names(members))
 
 
+def names_files(text: str) -> bool:
+    """Return True for the text of `auto` with `#file=`."""
+    return text.lstrip().startswith("auto#") and "#file=" in text
+
+
+def _files_for_variables(texts: list[str], builder: Builder) -> FileSettings:
+    """Return the settings of `auto#file=`, if another target may use them. Raises UsageError."""
+    with_files = list(filter(names_files, texts))
+    others = (text for text in texts if not names_files(text))
+    if not with_files or not any("env(" in text or "-env=" in text for text in others):
+        return NO_FILES
+    from service_precheck.auto.files import read_files  # noqa: PLC0415 only auto needs them
+    from service_precheck.targets.auto import FILE, merged  # noqa: PLC0415
+
+    nodes = []
+    for text in with_files:
+        # The caller reports such an error, with its place.
+        with suppress(UsageError):
+            nodes.append(_read(text, builder))
+    return read_files(merged(nodes)[FILE], builder.variables.environment)
+
+
 def expanded(
     root: Group,
     environment: Mapping[str, str],
     *,
     optional: bool = False,
     has_timeout: bool = False,
+    takes_env_file: bool = False,
 ) -> Group:
     """Return the targets with the discovered ones in place of `auto`.
 
     With `has_timeout`, the caller limits the whole wait, and wants it to fail at that time. So the
     discovered targets do not get their default timeouts, after which the gate would open.
-    Raises UsageError if `auto#required` finds no server.
+    With `takes_env_file`, advice may show the option `--env-file`.
+    Raises UsageError if `auto#required` finds no server, or if a file is unusable.
     """
     if not root.has_auto:
         return root
     from service_precheck.auto.expand import expand  # noqa: PLC0415 only auto needs it
 
-    return expand(root, environment, optional=optional, has_timeout=has_timeout)
+    return expand(
+        root, environment, optional=optional, has_timeout=has_timeout, takes_env_file=takes_env_file
+    )
 
 
 def builder_for(variables: Variables, *, probed: bool, allows_skipping: bool = False) -> Builder:

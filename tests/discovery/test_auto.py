@@ -165,11 +165,10 @@ def test_the_commands_timeout_replaces_the_default(
 @pytest.mark.slow
 @pytest.mark.parametrize("output", ["plain", "json", "live"])
 def test_nothing_found(output: str) -> None:
-    """The gate says so, and opens. It also opens without a file that it was told to read."""
-    done = run(f"--output={output}", "auto#file=/missing.yaml")
+    """The gate says so, and opens."""
+    done = run(f"--output={output}", "auto")
     assert done.status == 0
     assert "found no database" in done.stderr + done.stdout
-    assert "skipped /missing.yaml" in done.stderr + done.stdout
 
 
 @pytest.mark.parametrize(
@@ -203,7 +202,7 @@ def test_check(dead: dict[str, str], enter: Enter) -> None:
     assert [item["cause"] for item in json.loads(done.stdout)["dependencies"]] == [None, "refused"]
 
 
-@pytest.mark.parametrize("target", ["auto", "auto#file=.evn"])
+@pytest.mark.parametrize("target", ["auto", "auto#file=/dev/null"])
 def test_a_check_of_nothing_fails(target: str) -> None:
     """A script must not take a typing error for a healthy server."""
     done = call("check", target)

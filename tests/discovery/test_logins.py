@@ -390,7 +390,7 @@ def test_a_file(tmp_path: Path) -> None:
     (node,) = nodes("DATABASE_PASSWORD=pw | DATABASE_NAME=shop", f"auto#login#file={path}")
     assert spelled(list(leaves(node))) == SHOP
     (node,) = nodes("OTHER=1", f"auto#login#file={path}")
-    assert "write postgresql://db:5432#user=NAME" in doubt_in(next(leaves(node)))
+    assert "write env(database.host)#password-env=VARIABLE" in doubt_in(next(leaves(node)))
 
 
 @pytest.mark.parametrize("target", ["auto#login", "env(DB_HOST)"])

@@ -97,7 +97,6 @@ def test_it_does_not_imply_a_login() -> None:
         (["auto#required"], {}, "found no database"),
         (["auto#required", "api:80"], {"API_URL": "http://api"}, "found no database"),
         (["auto#required#ignore=db"], {"DB_HOST": "db"}, "skipped DB_HOST because #ignore="),
-        (["auto#required#file=/missing.yaml"], {}, "skipped /missing.yaml"),
         (["auto#required", "auto#optional"], {"DB_HOST": "db"}, "contradict"),
     ],
 )

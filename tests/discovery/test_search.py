@@ -242,8 +242,11 @@ def test_the_user_overrules_a_guess(target: str) -> None:
     [
         ("rabbit://app:tulip7@mq-0:5672,app:tulip7@mq-1:5672/shop", "credentials for each host"),
         ("amqp://app:tulip7@mq-0,app:tulip7@mq-1", "credentials for each host"),
-        ("jdbc:postgresql://${DB_HOST:localhost}:5432/shop", "does not expand placeholders"),
-        ("redis://:tulip7@kv:${PORT}", "does not expand placeholders"),
+        (
+            "jdbc:postgresql://${DB_HOST:localhost}:5432/shop",
+            "placeholder that the gate cannot replace",
+        ),
+        ("redis://:tulip7@kv:${PORT}", "placeholder that the gate cannot replace"),
     ],
 )
 def test_the_reason_to_skip_a_url(value: str, reason: str) -> None:

@@ -24,8 +24,9 @@ from service_precheck.cli import graph, lint
 from service_precheck.cli.annotations import TARGETS_FILE, unparsed_targets
 from service_precheck.cli.sources import read_request
 from service_precheck.core.errors import NotReady, UsageError
-from service_precheck.discovery.files import settings_in
-from service_precheck.discovery.servers.addresses import Skip
+from service_precheck.core.file_settings import NO_FILES
+from service_precheck.discovery.files import with_file
+from service_precheck.formats.text import InvalidText, decoded
 from service_precheck.migrations.check import check_migrations
 from service_precheck.migrations.tools import BY_NAME
 from service_precheck.net.attempt import Attempt, Shared
@@ -93,18 +94,21 @@ def settings(data: bytes) -> str:
     """Give `auto` a text as variables, and as a file of each format. Return what it finds."""
     text = _with_password(data).decode(errors="surrogateescape")
     lines = (line.partition("=") for line in text.split("\n"))
-    inputs = [{name: value for name, _, value in lines}]
-    for path in ("a.yaml", "a.json", "a.toml", "a.ini"):
-        with contextlib.suppress(Skip):
-            inputs.append(settings_in(_with_password(data).decode(errors="replace"), path))
+    inputs = [({name: value for name, _, value in lines}, NO_FILES)]
+    shown = []
+    for path in ("a.yaml", "a.json", "a.toml", "a.ini", "a.properties", ".env"):
+        try:
+            inputs.append(({}, with_file(NO_FILES, path, decoded(_with_password(data)), {})))
+        except InvalidText as error:
+            shown.append(str(error))
     allowed = {name for service in BACKING_SERVICES for name in service.schemes}
     allowed |= {"tcp", "tls", "http", "https"}
     own_options = {"timeout", "on-timeout", "tls", "insecure", "srv"}
-    shown = []
-    for values in inputs:
-        found = discover(values, merged(()), (), None)
+    for values, files in inputs:
+        found = discover(values, merged(()), (), None, files=files)
         shown += [*found.skipped, *map(str, found.skipped.values())]
-        for node in discover(values, merged(()).with_option(LOGIN, True), (), None).targets:
+        with_login = merged(()).with_option(LOGIN, True)
+        for node in discover(values, with_login, (), None, files=files).targets:
             assert may_start_without(node)
             assert all(target.scheme.name not in ("exec", "file") for target in leaves(node))
             shown += [str(node), *(note for target in leaves(node) for note in target.notes)]

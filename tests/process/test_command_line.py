@@ -459,6 +459,7 @@ def test_help_for_the_command() -> None:
 
 
 SAMPLES = {
+    "env-file": "/dev/null",
     "timeout": "200ms",
     "interval": "100ms",
     "output": "json",
@@ -574,7 +575,7 @@ def test_unreadable_sources(tmp_path: Path) -> None:
         file.truncate(10 << 20)
     done = run("--from", str(tmp_path), "--from", str(binary), "--from", str(large))
     assert done.status == 2
-    for text in ("Is a directory", "not UTF-8", "larger than"):
+    for text in ("Is a directory", "not valid UTF-8", "larger than"):
         assert text in done.stderr
 
 

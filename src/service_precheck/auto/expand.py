@@ -1,31 +1,24 @@
 """Replace `auto` with the servers in this process's settings. `discovery` does the guessing."""
 
+import os
 from collections.abc import Mapping
-from functools import partial
 
-from service_precheck.core.errors import NotReady, UsageError, invalid
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.core.runtime import Runtime
-from service_precheck.core.text import escaped
-from service_precheck.discovery.servers.addresses import Skip
 from service_precheck.net.dns.config import Files
-from service_precheck.system import threads
 from service_precheck.system.environment import detect_runtime
-from service_precheck.system.files import read_bytes
 from service_precheck.targets.auto import FILE, REQUIRED, merged
 from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Group, is_auto
 from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
+from service_precheck.targets.target import Target
 
+from .files import read_files
 from .found_targets import Discovery, discover, settings_behind
 
-MAX_FILE_BYTES = 256 * 1024
-FILE_TIMEOUT_SECONDS = 5.0
 MAX_NOTES = 100
 # An error lists at most this many skipped settings.
 MAX_LISTED_SETTINGS = 3
-NOTHING_FOUND = (
-    "found no database, cache, queue or search server to check; name the servers as targets"
-)
 
 
 def discover_here(
@@ -34,11 +27,12 @@ def discover_here(
     *,
     optional: bool = False,
     has_timeout: bool = False,
+    takes_env_file: bool = False,
 ) -> Discovery:
-    """Return what `auto` finds. A file that it cannot read is among the skipped settings.
+    """Return what `auto` finds.
 
     With `optional`, nothing waits for the servers, unless they are `#required`. Raises UsageError
-    if `#required` finds none.
+    if `#required` finds none, and for an unusable file.
     """
     auto = merged(root.members)
     # The options of several `auto` may contradict each other.
@@ -46,31 +40,29 @@ def discover_here(
         raise UsageError(*errors)
     if optional and not auto[REQUIRED]:
         auto = auto.with_option(OPTIONAL, True)
-    settings: dict[str, str] = {}
-    unreadable = {}
-    for path in auto[FILE]:
-        try:
-            settings |= _settings_in(path)
-        except Skip as reason:
-            unreadable[escaped(path)] = Skip(escaped(str(reason)))
+    files = read_files(auto[FILE], environment)
     pod = _own_pod(environment)
-    found = discover(environment, auto, root.members, pod, files=settings, has_timeout=has_timeout)
-    found = found._replace(skipped=unreadable | found.skipped)
+    found = discover(environment, auto, root.members, pod, files=files, has_timeout=has_timeout)
     if auto[REQUIRED] and not found.has_server:
-        raise _no_server(found)
+        raise _no_server(found, way_to_settings(auto, takes_env_file=takes_env_file))
     return found
 
 
-def _no_server(found: Discovery) -> UsageError:
+def way_to_settings(auto: Target, *, takes_env_file: bool) -> str:
+    """Return the advice if `auto` finds no server. Only commands take `--env-file`."""
+    if auto[FILE]:
+        return "name the servers as targets"
+    if takes_env_file and os.path.exists(".env"):
+        return "to load this folder's .env, add --env-file .env"
+    return "name the servers as targets, or add their file with auto#file=PATH"
+
+
+def _no_server(found: Discovery, advice: str) -> UsageError:
     skipped = [f"{name} because {reason}" for name, reason in found.skipped.items()]
     problem = "auto#required found no database, cache, queue or search server in the variables"
     if skipped:
         problem += f", and skipped {', '.join(skipped[:MAX_LISTED_SETTINGS])}"
-    advice = (
-        "give the gate the application's variables, add their file with #file=PATH, or write the "
-        "servers as targets in place of auto"
-    )
-    return invalid(problem, advice)
+    return invalid(problem, f"give the gate the application's variables; {advice}")
 
 
 def expand(
@@ -79,12 +71,15 @@ def expand(
     *,
     optional: bool = False,
     has_timeout: bool = False,
+    takes_env_file: bool = False,
 ) -> Group:
     """Return the written targets followed by the discovered ones, with notes about the latter.
 
     Raises UsageError.
     """
-    found = discover_here(root, environment, optional=optional, has_timeout=has_timeout)
+    found = discover_here(
+        root, environment, optional=optional, has_timeout=has_timeout, takes_env_file=takes_env_file
+    )
     notes = []
     for node in found.targets:
         names = settings_behind(node)
@@ -99,22 +94,10 @@ def expand(
     del notes[MAX_NOTES:]
     members = [node for node in root.members if not is_auto(node)]
     if not (found.targets or members):
-        advice = "" if merged(root.members)[FILE] else ", or add their file with auto#file=PATH"
-        notes.append(NOTHING_FOUND + advice)
+        advice = way_to_settings(merged(root.members), takes_env_file=takes_env_file)
+        notes.append(f"found no database, cache, queue or search server to check; {advice}")
     members += found.targets
     return root.replace(need=len(members), members=tuple(members), notes=tuple(notes))
-
-
-def _settings_in(path: str) -> dict[str, str]:
-    from service_precheck.discovery.files import settings_in  # noqa: PLC0415 only for #file=
-
-    try:
-        data = threads.call(partial(read_bytes, path, MAX_FILE_BYTES), "read", FILE_TIMEOUT_SECONDS)
-    except NotReady as error:
-        raise Skip(error.verdict.seen) from None
-    except TimeoutError:
-        raise Skip("its file system does not respond") from None
-    return settings_in(data.decode(errors="replace"), path)
 
 
 def _own_pod(environment: Mapping[str, str]) -> tuple[str, ...] | None:

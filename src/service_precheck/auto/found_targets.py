@@ -7,6 +7,7 @@ from typing import NamedTuple
 from service_precheck.catalogue.lookup import service_named
 from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
+from service_precheck.core.file_settings import NO_FILES, FileSettings
 from service_precheck.discovery.for_auto import logins_for, parts_of
 from service_precheck.discovery.logins.connection import Server, has_login
 from service_precheck.discovery.servers.addresses import (
@@ -68,7 +69,7 @@ def discover(
     written: Iterable[Node],
     pod: Collection[str] | None,
     *,
-    files: Mapping[str, str] | None = None,
+    files: FileSettings = NO_FILES,
     has_timeout: bool = False,
 ) -> Discovery:
     """Return the targets for the backing services in some settings. This raises no errors.
@@ -78,7 +79,7 @@ def discover(
     `files` has the settings from `#file=`, which the variables replace.
     `has_timeout` means that the whole wait has a timeout, which replaces the default ones.
     """
-    settings = Settings({**(files or {}), **environment})
+    settings = Settings(environment, files)
     mentions = Mentions(ServerIndex(settings), settings.exact)
     targets = [leaf for node in written if not is_auto(node) for leaf in leaves(node)]
     explicit = {part for target in targets for part in _replaced_by(target, auto, mentions)}
@@ -86,9 +87,9 @@ def discover(
     nodes = []
     for guess in found.guesses:
         servers = logins_for(mentions, guess) if auto[LOGIN] else []
-        built = [(share, _with_login(server, settings, environment)) for share, server in servers]
+        built = [(share, _with_login(server, settings)) for share, server in servers]
         if not built:
-            no_login = _no_login(guess, auto, mentions, environment)
+            no_login = _no_login(guess, auto, mentions)
             built = [(guess, login_targets.without_login(guess.addresses, no_login))]
         for share, node in built:
             nodes.append(_finished(node, share, auto, has_timeout))
@@ -114,9 +115,7 @@ def _places(target: Target) -> list[Place]:
     return [(one_spelling(host), port) for host, port in target.hosts]
 
 
-def _no_login(
-    guess: Guess, auto: Target, mentions: Mentions, environment: Mapping[str, str]
-) -> NoLogin:
+def _no_login(guess: Guess, auto: Target, mentions: Mentions) -> NoLogin:
     """Return why the gate has no login for a server."""
     if not auto[LOGIN]:
         return warnings.NOT_REQUESTED
@@ -125,7 +124,7 @@ def _no_login(
         server = mentions.server_in(key_named(setting))
     except (Skip, UsageError):
         return warnings.unreadable(setting, values[setting])
-    return warnings.without_credentials(server, values, is_variable=setting in environment)
+    return warnings.without_credentials(server, values)
 
 
 def _replaced_by(target: Target, auto: Target, mentions: Mentions) -> Iterable[Place | str]:
@@ -192,15 +191,12 @@ def _finished(node: Node, guess: Guess, auto: Target, has_timeout: bool) -> Node
     return node.replace(given=node.given + _options(guess, auto, has_timeout))
 
 
-def _with_login(server: Server, settings: Settings, environment: Mapping[str, str]) -> Node:
+def _with_login(server: Server, settings: Settings) -> Node:
     """Return the targets that log in to a server. A problem with a value only prevents that."""
-    builder = Builder(Variables(settings.exact), probed=True)
+    builder = Builder(Variables(settings.variables, files=settings.files), probed=True)
     validate = partial(builder.checked, template=TargetTemplate("", Phrase(), ()), is_found=True)
-    is_variable = server.setting in environment
     try:
-        return login_targets.for_server(
-            server, (), builder.variables, validate, is_variable=is_variable
-        )
+        return login_targets.for_server(server, (), builder.variables, validate)
     except UsageError as error:
-        no_login = warnings.in_doubt(server, Unsupported(error.errors[0]), is_variable=is_variable)
+        no_login = warnings.in_doubt(server, Unsupported(error.errors[0]))
         return login_targets.only_answering(server, no_login)

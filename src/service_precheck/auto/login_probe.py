@@ -30,7 +30,6 @@ failure gets a hint that fits a target which the user has not written.
 If the server requires a login that the target lacks, the verdict says why in `login_reason`.
 """
 
-import os
 import re
 from contextlib import suppress
 
@@ -55,7 +54,7 @@ from service_precheck.targets.target import Target
 
 from . import anonymous_probe
 from .anonymous_probe import Peer, Speaks
-from .warnings import explained
+from .warnings import can_be_named, explained
 
 # A server of another kind, or one that expects TLS, replies in one of these.
 _FOREIGN = (Cause.PROTOCOL, Cause.CLOSED_EARLY, Cause.MISSING_OBJECT, Cause.REDIRECT)
@@ -258,6 +257,6 @@ def _written(target: Target) -> str:
     """Return the target that means the same as one of `auto`, and can take options."""
     assert target.inference
     setting = (target.inference.settings or target.found_in)[0]
-    if setting in os.environ:
+    if can_be_named(setting):
         return f"env({setting})"
     return target.replace(user="", password=NO_PASSWORD).address() + LOGIN

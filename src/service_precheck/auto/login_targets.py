@@ -126,7 +126,7 @@ def for_variable(
     name, options = template.whole_variable, template.options
     if name in variables.unknown or variables.problems(template.variables):
         return None
-    server = server_named(variables.values, name, environment)
+    server = server_named(variables.environment, name, environment, variables.files)
     if server is None:
         _reject_partner(name, variables)
         return None
@@ -212,10 +212,8 @@ def for_server(
     options: Sequence[OptionTemplate],
     variables: Variables,
     validate: Validate,
-    *,
-    is_variable: bool = True,
 ) -> Node:
-    """Return a target, or a group of alternatives. `is_variable` is False for a file's setting."""
+    """Return a target, or a group of alternatives."""
     request = _request_in(options)
     alternatives = [
         _alternative(server, connection, options, variables) for connection in server.connections
@@ -231,10 +229,10 @@ def for_server(
             no_login = warnings.without_credentials(server, variables.values)
             return only_answering(server, no_login, common)
         case Withhold(reason):
-            no_login = warnings.in_doubt(server, reason, is_variable=is_variable)
+            no_login = warnings.in_doubt(server, reason)
             return only_answering(server, no_login, common)
         case Reject(reason):
-            advice = warnings.way_to_log_in(server, reason, is_variable=is_variable)
+            advice = warnings.way_to_log_in(server, reason)
             raise UsageError(reason.error._replace(correction=f"{advice}; keep the other options"))
 
 

@@ -1,5 +1,6 @@
 """Explain why a target from discovery has no credentials, and which target would log in."""
 
+import re
 from collections.abc import Mapping
 
 from service_precheck.catalogue.lookup import service_named
@@ -18,6 +19,7 @@ from service_precheck.net.addresses import host_port
 from service_precheck.targets import schemes
 from service_precheck.targets.inference import NoLogin
 from service_precheck.targets.options.security import LOGIN, PASSWORD_ENV
+from service_precheck.targets.spelling import VARIABLE_NAME
 
 NOT_REQUESTED = NoLogin("auto has no #login")
 _WHOLE_LOGIN = "#user=env(USER_VARIABLE)#password-env=PASSWORD_VARIABLE"
@@ -35,15 +37,20 @@ _REMEDIES = {
 }
 
 
+def can_be_named(setting: str) -> bool:
+    """Return True if `env(NAME)` accepts the name of a setting. A key in a file may have spaces."""
+    return bool(re.fullmatch(VARIABLE_NAME, setting))
+
+
 def explained(reason: str, advice: str, *, is_certain: bool = False) -> NoLogin:
     """Return a reason with its warning. The `advice` may be empty."""
     warning = f"the gate does not log in, because {reason}"
     return NoLogin(reason, f"{warning}; {advice}" if advice else warning, is_certain)
 
 
-def in_doubt(server: Server, doubt: Unsupported, *, is_variable: bool) -> NoLogin:
-    """Explain a password that the gate withholds. `is_variable` is False for a file's setting."""
-    advice = way_to_log_in(server, doubt, is_variable=is_variable)
+def in_doubt(server: Server, doubt: Unsupported) -> NoLogin:
+    """Explain a password that the gate withholds."""
+    advice = way_to_log_in(server, doubt)
     return explained(doubt.error.problem, advice, is_certain=True)
 
 
@@ -57,9 +64,7 @@ def unreadable(setting: str, value: str) -> NoLogin:
     return explained(f"only the address in {name} is readable", advice)
 
 
-def without_credentials(
-    server: Server, values: Mapping[str, str], *, is_variable: bool = True
-) -> NoLogin:
+def without_credentials(server: Server, values: Mapping[str, str]) -> NoLogin:
     """Explain a server for which the gate has found no password in the settings `values`."""
     connection, setting = server.connections[0], shown(server.setting)
     # A check of the port cannot show whether the server requires a login.
@@ -74,7 +79,7 @@ def without_credentials(
     rules = LOGIN_RULES.get(scheme.plain or scheme.name)
     lacks_user = not connection.user and (rules is None or rules.needs_user)
     target = f"env({setting}){_WHOLE_LOGIN if lacks_user else _REMEDIES[Remedy.PASSWORD]}"
-    advice = f"to log in, write {target if is_variable else _whole(server)}"
+    advice = f"to log in, write {target if can_be_named(server.setting) else _whole(server)}"
     return explained(reason, advice, is_certain=is_certain)
 
 
@@ -106,10 +111,11 @@ def _way_to_other_check(server: Server) -> str:
     return ""
 
 
-def way_to_log_in(server: Server, doubt: Unsupported, *, is_variable: bool) -> str:
+def way_to_log_in(server: Server, doubt: Unsupported) -> str:
     """Return the advice to write a target that leaves no doubt."""
     service = service_named(server.connections[0].scheme)
     variable = f"env({shown(server.setting)})"
+    is_variable = can_be_named(server.setting)
     if is_variable and doubt.unless in _REMEDIES:
         return f"to log in, write {variable}{_REMEDIES[doubt.unless]}"
     if is_variable and doubt.unless is Remedy.TLS_MODE and service and service.probe:

@@ -7,7 +7,7 @@ import os
 import shutil
 from collections.abc import Mapping
 
-from service_precheck.arguments import FROM
+from service_precheck.arguments import ENV_FILE, FROM
 from service_precheck.library import check_all
 from service_precheck.report import output, results
 from service_precheck.targets.option import Option
@@ -15,7 +15,11 @@ from service_precheck.targets.values import choice
 
 from .syntax import Syntax
 
-OPTIONS = (Option("output", choice("text", "json"), "the format of the results", "text"), FROM)
+OPTIONS = (
+    Option("output", choice("text", "json"), "the format of the results", "text"),
+    FROM,
+    ENV_FILE,
+)
 DESCRIPTION = """\
 Probe each TARGET once, all at the same time, and print all results.
 
@@ -28,7 +32,7 @@ SYNTAX = Syntax("check", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Probe the targets once, print the results, and return the exit status."""
     request = SYNTAX.read_targets(arguments, environment, probed=True)
-    root = SYNTAX.expand(request.root, environment, optional=False)
+    root = SYNTAX.expand(request, optional=False)
     outcome = check_all(root, output.write_traceback)
     if request.options["output"] == "json":
         print(json.dumps(results.document(outcome), indent=2))

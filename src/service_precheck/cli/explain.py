@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping
 
-from service_precheck.arguments import FROM
-from service_precheck.auto.expand import discover_here
+from service_precheck.arguments import ENV_FILE, FROM
+from service_precheck.auto.expand import discover_here, way_to_settings
 from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
 from service_precheck.report.explanation import explained, explained_auto
@@ -21,6 +21,7 @@ from .syntax import Syntax
 OPTIONS = (
     Option("resolv-conf", PATH, "look up names as a pod with this resolv.conf would"),
     FROM,
+    ENV_FILE,
 )
 DESCRIPTION = """\
 Show what each TARGET means and when it is probed, without sending anything.
@@ -41,7 +42,9 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     root = request.root
     blocks = ["\n".join(explained(node, files)) for node in root.members if not is_auto(node)]
     if root.has_auto:
-        found = discover_here(root, environment)
-        blocks.append("\n".join(explained_auto(merged(root.members), found)))
+        auto, takes_env_file = merged(root.members), request.takes_env_file
+        found = discover_here(root, request.environment, takes_env_file=takes_env_file)
+        advice = way_to_settings(auto, takes_env_file=takes_env_file)
+        blocks.append("\n".join(explained_auto(auto, found, advice)))
     print(*blocks, sep="\n\n")
     return 0

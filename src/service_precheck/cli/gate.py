@@ -8,6 +8,7 @@ from typing import Any, NoReturn
 
 from service_precheck.arguments import (
     ANNOTATIONS_OPTION,
+    ENV_FILE,
     GATE_OPTIONS,
     HELP_COLUMNS,
     TERMINATION_LOG,
@@ -122,13 +123,25 @@ def run(
         return ExitStatus.OPEN
     if not parsed.errors and (reason := reason_to_open(parsed.options["annotations"])):
         return _open_unchecked(reason, parsed.options)
-    _note_misspelled_variables(environment)
     try:
+        if paths := parsed.options[ENV_FILE.name]:
+            from . import env_files  # noqa: PLC0415 it loads a library
+
+            environment = env_files.load(paths, environment, parsed.options["timeout"])
+            # The files may set the gate's own variables, too.
+            parsed = read_gate_arguments(arguments, environment, SYNTAX.program)
+        _note_misspelled_variables(environment)
         _check_first_word(parsed, environment, follows_wait=follows_wait)
         request = read_request(
             SYNTAX.program, arguments, parsed, environment, probed=True, allows_skipping=True
         )
-        root = expanded(request.root, environment, has_timeout=bool(request.options["timeout"]))
+        has_timeout = bool(request.options["timeout"])
+        root = expanded(
+            request.root,
+            environment,
+            has_timeout=has_timeout,
+            takes_env_file=request.takes_env_file,
+        )
         return _wait_and_open(request._replace(root=root), arguments)
     except UsageError as error:
         return report_errors(error, parsed.options)

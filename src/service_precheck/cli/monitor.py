@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import NoReturn
 
-from service_precheck.arguments import FROM
+from service_precheck.arguments import ENV_FILE, FROM
 from service_precheck.core.errors import invalid
 from service_precheck.core.text import counted
 from service_precheck.engine.state import ExitStatus
@@ -40,6 +40,7 @@ def _address_and_port(text: str) -> tuple[str, object]:
 
 OPTIONS = (
     FROM,
+    ENV_FILE,
     Option(
         "port",
         ValueKind[object]("[ADDRESS:]PORT", _address_and_port),
@@ -68,7 +69,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     given, every = request.options["port"], request.options["every"]
     host, port = given if isinstance(given, tuple) else ("", given)
     output.find_closed_descriptors()
-    root = SYNTAX.expand(request.root, environment, optional=True)
+    root = SYNTAX.expand(request, optional=True)
     return _watch(MonitorSettings(root, every), Site(port, host))
 
 

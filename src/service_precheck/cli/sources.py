@@ -1,40 +1,49 @@
 """Collect targets from the arguments, from files, and from the environment."""
 
-import io
 import os
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from service_precheck.arguments import (
     ANNOTATIONS_OPTION,
+    ENV_FILE,
     WAIT_FOR,
     Arguments,
     before_command,
     with_advice,
 )
 from service_precheck.core.errors import InvalidInput, UsageError
-from service_precheck.core.text import escaped, seconds
+from service_precheck.core.file_settings import NO_FILES
 from service_precheck.reading import TARGETS_VARIABLE, annotation_lines, lines, parse_all
-from service_precheck.system import extras, threads
+from service_precheck.system import extras
 from service_precheck.targets.advice.foreign_syntax import (
     foreign_exec,
     misplaced_commands,
     starts_with_tool,
 )
 from service_precheck.targets.groups import Group
-from service_precheck.targets.masking import mask
 
 from .annotations import TARGETS_FILE
+from .files import read_input, source_name
 
 MAX_FILE_BYTES = 4 * 1024 * 1024
 
 
 class Request(NamedTuple):
-    """A valid command line: the options by name, all targets, and the command after `--`."""
+    """A valid command line: the options by name, all targets, and the command after `--`.
+
+    `environment` has the variables, with those of `--env-file`.
+    """
 
     options: dict[str, Any]
     root: Group
     command: tuple[str, ...]
+    environment: Mapping[str, str]
+
+    @property
+    def takes_env_file(self) -> bool:
+        """True if advice may show `--env-file`, because the command line lacks it."""
+        return not self.options[ENV_FILE.name]
 
 
 def read_request(
@@ -55,7 +64,7 @@ def read_request(
     errors = list(parsed.errors)
     timeout = parsed.options.get("timeout")
     for path in parsed.options["from"]:
-        texts += lines(_read_file(path, "--from", timeout, errors), _source_name(path))
+        texts += lines(_read_file(path, "--from", timeout, errors), source_name(path))
     texts += lines(environment.get(TARGETS_VARIABLE, ""), TARGETS_VARIABLE)
     annotations = parsed.options.get("annotations")
     if annotations:
@@ -69,6 +78,8 @@ def read_request(
             probed=probed,
             allows_skipping=allows_skipping,
             in_annotation=bool(annotations),
+            # `rbac` runs on another machine than the gate, and reads no settings.
+            files=None if ENV_FILE.name in parsed.options else NO_FILES,
         )
     except UsageError as error:
         errors += error.errors
@@ -81,7 +92,7 @@ def read_request(
         raise UsageError(suggestion)
     if errors or root is None:
         raise UsageError(*(with_advice(errors, arguments) if parsed.is_gate else errors))
-    return Request(parsed.options, root, parsed.command)
+    return Request(parsed.options, root, parsed.command, environment)
 
 
 def _suggest(
@@ -104,7 +115,7 @@ def _suggest(
 def _no_targets(
     program: str, parsed: Arguments, environment: Mapping[str, str], *, probed: bool
 ) -> InvalidInput:
-    sources = ["the command line", *map(_source_name, parsed.options["from"])]
+    sources = ["the command line", *map(source_name, parsed.options["from"])]
     if TARGETS_VARIABLE in environment:
         sources.append(TARGETS_VARIABLE)
     problem = f"there is no target in {' or '.join(sources)}"
@@ -120,35 +131,10 @@ def _no_targets(
     return InvalidInput(problem, advice)
 
 
-def _source_name(path: str) -> str:
-    return "standard input" if path == "-" else escaped(path)
-
-
 def _read_file(path: str, option: str, timeout: float | None, errors: list[InvalidInput]) -> str:
     """Return the text of the file that an option names, or add an error. Raises TimeoutError."""
     try:
-        return threads.call(lambda: _read_text(path), "read", timeout)
-    except TimeoutError:
-        after, source = seconds(timeout or 0), _source_name(path)
-        raise TimeoutError(f"gave up after {after}, while reading targets from {source}") from None
-    except ValueError as error:
-        # The path may be a target, if somebody forgot the value of the option.
-        errors.append(InvalidInput(str(error), given=mask(path), place=option))
+        return read_input(path, option, MAX_FILE_BYTES, timeout)
+    except UsageError as error:
+        errors += error.errors
         return ""
-
-
-def _read_text(path: str) -> str:
-    """Return the text of a file, or of standard input for `-`. Raises ValueError."""
-    try:
-        with open(0 if path == "-" else path, "rb", buffering=0, closefd=path != "-") as file:
-            # Unlike `file.read`, `os.read` never takes an empty non-blocking pipe for the end.
-            data = bytearray()
-            while chunk := os.read(file.fileno(), io.DEFAULT_BUFFER_SIZE):
-                data += chunk
-                if len(data) > MAX_FILE_BYTES:
-                    raise ValueError(f"the file is larger than {MAX_FILE_BYTES >> 20} MiB")
-        return data.decode("utf-8-sig")
-    except OSError as error:
-        raise ValueError(f"cannot read the file: {error.strerror}") from None
-    except UnicodeDecodeError:
-        raise ValueError("the file is not UTF-8 text") from None

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from service_precheck.arguments import (
+    ENV_FILE,
     FROM,
     GATE,
     GATE_OPTIONS,
@@ -68,12 +69,17 @@ class Syntax(NamedTuple):
         probed: bool = False,
         allows_skipping: bool = False,
     ) -> Request:
-        """Like `read`, for a subcommand that takes targets from the same places as the gate.
+        """Like `read`, for a subcommand that takes targets and variables as the gate does.
 
         The gate's other variables have no effect. If the targets will be `probed`, the variables
         for their passwords must be set. `allows_skipping` is as in `parse_all`.
         """
-        parsed = self._parse(arguments, {variable(FROM): environment.get(variable(FROM), "")})
+        parsed = self._parse(arguments, environment)
+        if paths := parsed.options.get(ENV_FILE.name):
+            from . import env_files  # noqa: PLC0415 it loads a library
+
+            environment = env_files.load(paths, environment)
+            parsed = self._parse(arguments, environment)
         request = read_request(
             self.program,
             arguments,
@@ -88,9 +94,14 @@ class Syntax(NamedTuple):
         )
         return request
 
-    def expand(self, root: Group, environment: Mapping[str, str], *, optional: bool) -> Group:
+    def expand(self, request: Request, *, optional: bool) -> Group:
         """Replace `auto` with the targets that it finds, and print its notes."""
-        root = expanded(root, environment, optional=optional)
+        root = expanded(
+            request.root,
+            request.environment,
+            optional=optional,
+            takes_env_file=request.takes_env_file,
+        )
         self._print_notes((AUTO, note) for note in root.notes)
         found = (target for target in leaves(root) if target.found_in)
         self._print_notes((target.name, note) for target in found for note in target.notes)
@@ -101,7 +112,8 @@ class Syntax(NamedTuple):
             print_error(f"{self.program}: note: {name}: {escaped(note)}\n")
 
     def _parse(self, arguments: list[str], environment: Mapping[str, str]) -> Arguments:
-        parsed = read_arguments(arguments, self.program, self.options, environment)
+        shared = {name: environment.get(name, "") for name in map(variable, (FROM, ENV_FILE))}
+        parsed = read_arguments(arguments, self.program, self.options, shared)
         if parsed.wants_help:
             raise HelpRequested
         if "--" in arguments:

@@ -1,96 +1,141 @@
-"""Turn the text of a configuration file into flat settings, such as `database.host`."""
+"""Turn the text of a configuration file into flat settings, such as `database.host`.
 
+Only the first document names servers. Later documents, and Quarkus' keys such as `%prod.db.host`,
+are for profiles, and the gate does not know which of these the application uses. So they become
+variants, which only `tls_doubts/` reads.
+"""
+
+# ruff: noqa: PLC0415
+
+import os
 import re
-import tomllib
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 
-from service_precheck.core.errors import NotReady
-from service_precheck.formats import json
+from service_precheck.core.file_settings import FileSettings
+from service_precheck.formats.text import InvalidText, reject_nul
 from service_precheck.system import extras
 
-from .servers.addresses import Skip
-from .servers.index import MAX_VALUE_LENGTH
 from .settings.names import MAX_NAME_LENGTH
 
-# With YAML's aliases, a small file can contain billions of values.
 MAX_VALUES = 20_000
-MAX_LIST_ITEMS = 20
-_SECTION = re.compile(r"\[([^]]*+)\]")
-_SETTING = re.compile(
-    r"""(?:export\s++)?(?P<name>[\w.-]++)\s*+[=:]\s*+(?:(?P<quoted>"[^"]*+"|'[^']*+')|(?P<bare>.*))"""
-)
+_BY_SUFFIX = {
+    **dict.fromkeys(("yaml", "yml"), "yaml"),
+    **dict.fromkeys(("json", "jsonc", "json5"), "json"),
+    **dict.fromkeys(("ini", "cfg", "cnf", "conf"), "ini"),
+    **{suffix: suffix for suffix in ("toml", "properties")},
+}
+# Without one of these suffixes, the text shows its format. Any other text is a dotenv file.
+_BY_CONTENT = {"json": r'\A\s*(\{|\[\s*[{"]|/[/*])', "ini": r"(?:^|[\r\n])[ \t]*\[[\w .:-]+\]"}
+_SUFFIX_ADVICE = "for another format, end the name with .yaml, .json, .toml, .ini or .properties"
 
 
-def settings_in(text: str, path: str) -> dict[str, str]:
-    """Return the settings in a file. The end of its path selects the format. Raises Skip."""
-    text = text.removeprefix("\ufeff")
-    suffix = path.rpartition(".")[2].lower()
-    if suffix not in ("json", "toml", "yaml", "yml"):
-        return dict(islice(_in_lines(text, is_java=suffix == "properties"), MAX_VALUES))
+def with_file(
+    earlier: FileSettings, path: str, text: str, environment: Mapping[str, str]
+) -> FileSettings:
+    """Return the settings of some earlier files, with those of a further one. Raises InvalidText.
+
+    The references in a dotenv file get their values from the `environment` and the earlier files.
+    """
+    reject_nul(text)
     try:
-        values = islice(_flattened(_parse(text, suffix), ""), MAX_VALUES)
-        return {name: value for name, value in values if value}
-    except (ValueError, RecursionError, NotReady):
-        # The parser's message may quote a password.
-        raise Skip(f"it is not valid {suffix.upper()}") from None
-
-
-def _parse(text: str, suffix: str) -> object:
-    if suffix == "toml":
-        # The memory that tomllib needs grows with the square of a key's depth.
-        if re.search(r"(?:\.[\w-]++){100}", text):
-            raise ValueError("nested too deeply")
-        return tomllib.loads(text)
-    if suffix == "json":
-        # .NET's appsettings.json may contain comments.
-        return json.parse(re.sub(r"(?m)^[ \t]*+//.*", "", text).encode())
-    if missing := extras.missing("YAML", [extras.YAML._replace(purpose="")]):
-        raise Skip(f"{missing.problem}; {missing.remedy}")
-    from service_precheck.formats import yaml  # noqa: PLC0415 it needs an extra
-
-    return yaml.read(text, "")
-
-
-def _flattened(value: object, name: str) -> Iterator[tuple[str, str]]:
-    """Yield the name and the text of each value. That of a mapping with keys is empty."""
-    if isinstance(value, list) and all(isinstance(item, str) for item in value[:MAX_LIST_ITEMS]):
-        is_short = sum(map(len, value[:MAX_LIST_ITEMS])) < MAX_VALUE_LENGTH
-        value = ",".join(value[:MAX_LIST_ITEMS]) if is_short else ""
-    # `tls: {}` turns TLS on.
-    yield name, str(value) if isinstance(value, str | int) or (name and value == {}) else ""
-    if isinstance(value, list):
-        value = dict(enumerate(value[:MAX_LIST_ITEMS]))
-    if isinstance(value, dict):
-        for key, item in value.items():
-            yield from _flattened(item, _joined(name, str(key)))
-
-
-def _in_lines(text: str, *, is_java: bool) -> Iterator[tuple[str, str]]:
-    """Yield the settings of an INI, properties or dotenv file. Other lines do not matter."""
-    section = ""
-    for line in map(str.strip, text.splitlines()):
-        if is_java and line in ("#---", "!---"):
-            # Spring's further documents are for other profiles.
-            return
-        if heading := _SECTION.match(line):
-            section = heading[1]
-        elif setting := _SETTING.match(line):
-            quoted = setting["quoted"]
-            if quoted:
-                value = quoted[1:-1]
-            elif is_java:
-                # Java has no comments after a value, but it escapes punctuation.
-                value = re.sub(r"\\(\W)", r"\1", setting["bare"])
+        documents = list(_documents(path, text, environment, earlier.values))
+    except RecursionError:
+        raise InvalidText("the values are nested too deeply") from None
+    _check_count(sum(map(len, documents)))
+    values, variants = dict(earlier.values), defaultdict[str, dict[str, str]](dict)
+    for number, document in enumerate(documents, 1):
+        place = path if number == 1 else f"document {number} of {path}"
+        for name, value in document.items():
+            if of_profile := re.fullmatch(r"(%[\w,-]+)\.(.+)", name):
+                variants[f"the profile {of_profile[1]} in {place}"][of_profile[2]] = value
+            elif number > 1:
+                variants[place][name] = value
             else:
-                value = _without_comment(setting["bare"]).replace("\\:", ":").replace("\\=", "=")
-            yield _joined(section, setting["name"]), value
+                values[name] = value
+    return FileSettings(values, {**earlier.variants, **variants})
 
 
-def _without_comment(value: str) -> str:
-    before, *comment = re.split(r"\s[#;]", value, maxsplit=1)
-    may_be_password = comment and "@" in comment[0]
-    return value if may_be_password else before
+def flattened(document: object) -> dict[str, str]:
+    """Return the name and the text of each value in a document. Raises InvalidText.
+
+    This leaves out empty values, because a variable with another name often fills them.
+    """
+    values = list(islice(_values_in(document, ""), MAX_VALUES + 1))
+    _check_count(len(values))
+    return dict(values)
+
+
+def _check_count(count: int) -> None:
+    if count > MAX_VALUES:
+        advice = "name a smaller file with the settings for the servers"
+        raise InvalidText(f"the file has more than {MAX_VALUES:,} values", 0, advice)
+
+
+def _values_in(value: object, name: str) -> Iterator[tuple[str, str]]:
+    if isinstance(value, list) and all(isinstance(item, str) for item in value):
+        value = ",".join(value)
+    if isinstance(value, list):
+        value = dict(enumerate(value))
+    if isinstance(value, dict) and value:
+        for key, item in value.items():
+            yield from _values_in(item, _joined(name, str(key)))
+    elif name and value not in (None, ""):
+        # This includes `tls: {}`, which turns TLS on.
+        yield name, str(value)
+
+
+def _documents(
+    path: str, text: str, environment: Mapping[str, str], earlier: Mapping[str, str]
+) -> Iterable[Mapping[str, str]]:
+    """Return the settings in each document. This imports only the library for the file's format."""
+    match _format_of(path, text):
+        case "yaml":
+            if missing := extras.missing("YAML", [extras.YAML._replace(purpose="")]):
+                raise InvalidText(missing.problem, 0, missing.remedy)
+            from service_precheck.formats import yaml
+
+            # A password such as `yes` or `0123` must keep its spelling.
+            documents = yaml.Documents(text, lambda word: None if word in ("~", "null") else word)
+            return map(flattened, documents)
+        case "json":
+            from service_precheck.formats import jsonc
+
+            return [flattened(jsonc.read(text))]
+        case "toml":
+            from service_precheck.formats import toml
+
+            return [flattened(toml.read(text))]
+        case "properties":
+            from service_precheck.formats import properties
+
+            return properties.read(text)
+        case "ini":
+            from service_precheck.formats import ini
+
+            return [{_joined(section, name): value for section, name, value in ini.read(text)}]
+    from service_precheck.formats import dotenv
+
+    try:
+        return [dotenv.read(text, environment, earlier).values]
+    except InvalidText as error:
+        if not _is_named_dotenv(path):
+            error.correction += f"; {_SUFFIX_ADVICE}"
+        raise
+
+
+def _format_of(path: str, text: str) -> str:
+    if _is_named_dotenv(path):
+        return "dotenv"
+    by_content = (name for name, pattern in _BY_CONTENT.items() if re.search(pattern, text))
+    return _BY_SUFFIX.get(path.rpartition(".")[2].lower()) or next(by_content, "dotenv")
+
+
+def _is_named_dotenv(path: str) -> bool:
+    """Return True for `.env`, `shop.env` and `.env.local`, but not for `.env.json`."""
+    *parts, suffix = os.path.basename(path).lower().split(".")
+    return "env" in (*parts, suffix) and suffix not in _BY_SUFFIX
 
 
 def _joined(parent: str, key: str) -> str:

@@ -13,6 +13,7 @@ from service_precheck.connections.demands import Demands, Tls
 from service_precheck.connections.kinds import kind_of
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import UsageError
+from service_precheck.core.file_settings import NO_FILES, FileSettings
 
 from .logins.connection import Server, server_in, with_tls
 from .logins.credentials import LOGIN_RULES
@@ -26,11 +27,14 @@ from .tls_doubts.same_server import Mentions
 
 
 def server_named(
-    values: Mapping[str, str], name: str, environment: Mapping[str, str]
+    variables: Mapping[str, str],
+    name: str,
+    environment: Mapping[str, str],
+    files: FileSettings = NO_FILES,
 ) -> Server | None:
-    """Return the server that a variable names, or None. `environment` has libpq's variables."""
-    settings = Settings(values, named=name)
-    if settings.values.get(name) != values[name]:
+    """Return the server that a setting names, or None. `environment` has libpq's variables."""
+    settings = Settings(variables, files, named=name)
+    if name not in settings.values or settings.values[name] != settings.exact[name]:
         # The application may not accept the quotes around the value.
         return None
     key = key_named(name)

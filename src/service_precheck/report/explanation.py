@@ -19,7 +19,7 @@ from service_precheck.net.dns.config import DNS_PORT, Config, Files
 from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
-from service_precheck.targets.auto import FILE, LOGIN
+from service_precheck.targets.auto import LOGIN
 from service_precheck.targets.common_options import ATTEMPT_TIMEOUT, INTERVAL
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
 from service_precheck.targets.inference import Check
@@ -57,8 +57,8 @@ def explained(node: Node, files: Files) -> Iterator[str]:
         yield from (f"    {line}" if line else "" for line in explained(member, files))
 
 
-def explained_auto(auto: Target, found: Discovery) -> Iterator[str]:
-    """Yield the lines about the servers that `auto` has found, and the settings that it skips."""
+def explained_auto(auto: Target, found: Discovery, advice: str) -> Iterator[str]:
+    """Yield the lines about the servers that `auto` has found, or else the `advice`."""
     yield str(auto)
     for node in found.targets:
         yield _line("found", node.name if isinstance(node, Target) else node.with_member_names())
@@ -66,8 +66,7 @@ def explained_auto(auto: Target, found: Discovery) -> Iterator[str]:
         yield from _lines("note", (note for target in leaves(node) for note in target.notes))
         yield from _withheld(next(leaves(node)))
     if not found.targets:
-        advice = "" if auto[FILE] else "; if the addresses are in a file, write auto#file=PATH"
-        yield _line("found", f"nothing{advice}")
+        yield _line("found", f"nothing; {advice}")
     for name, reason in found.skipped.items():
         yield _line("skipped", f"{name}: {reason}")
     if found.service_links:

@@ -24,7 +24,7 @@ from urllib.parse import urlencode
 from service_precheck.catalogue.lookup import default_port, scheme_over_tls, service_named
 from service_precheck.catalogue.rows import Category
 from service_precheck.connections import reader
-from service_precheck.connections.connection import Connection, Remedy, Unsupported, doubt
+from service_precheck.connections.connection import Connection, Remedy, Sources, Unsupported, doubt
 from service_precheck.connections.demands import Demands, Tls
 from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import Host, read_host
@@ -36,7 +36,7 @@ from service_precheck.discovery.servers.index import USUAL_DATABASES, ServerInde
 from service_precheck.discovery.servers.search import connection_to
 from service_precheck.discovery.settings import tls
 from service_precheck.discovery.settings.names import Key
-from service_precheck.discovery.settings.placeholders import is_placeholder
+from service_precheck.discovery.settings.placeholders import is_placeholder, is_quoted
 from service_precheck.discovery.settings.values import Settings, shown
 from service_precheck.net.addresses import host_port, one_spelling
 
@@ -246,7 +246,7 @@ def _with_partners(index: ServerIndex, key: Key, own: Connection) -> Connection:
     unsupported = [setting for setting in own.unsupported if setting.unless not in supplied]
     unsupported += (*sentinels.doubts, *login.doubts)
     if sources.password or primary_name:
-        unsupported += _placeholders(user, password, database_name)
+        unsupported += _placeholders(index.settings, sources, user, password, database_name)
     return own._replace(
         user=user,
         password=password,
@@ -261,15 +261,19 @@ def _with_partners(index: ServerIndex, key: Key, own: Connection) -> Connection:
     )
 
 
-def _placeholders(user: str, password: Password, database: str) -> Iterator[Unsupported]:
+def _placeholders(
+    settings: Settings, sources: Sources, user: str, password: Password, database: str
+) -> Iterator[Unsupported]:
     """Yield a doubt for each field that the application may change before it logs in."""
     fields = (
-        ("user", user, Remedy.USER),
-        ("password", password.reveal(), Remedy.PASSWORD),
-        ("database", database, Remedy.DATABASE),
+        ("user", user, sources.user, Remedy.USER),
+        ("password", password.reveal(), sources.password, Remedy.PASSWORD),
+        ("database", database, sources.database, Remedy.DATABASE),
     )
-    for field, text, remedy in fields:
-        if is_placeholder(text):
+    for field, text, source, remedy in fields:
+        # The reader of a file has removed all quotes that are not a part of the value.
+        is_from_file = source in settings.files.values and source not in settings.variables
+        if is_placeholder(text) or (is_quoted(text) and not is_from_file):
             yield doubt(f"the {field} is in quotes, or is only a placeholder", remedy)
 
 

@@ -26,7 +26,7 @@ from service_precheck.net.addresses import is_address, is_name, one_spelling
 # A longer list of hosts is cut.
 MAX_ALTERNATIVES = 10
 UNREADABLE = "it is not an address that the gate can read"
-UNEXPANDED = "it has a placeholder, and the gate does not expand placeholders"
+UNEXPANDED = "it has a placeholder that the gate cannot replace"
 # In `db:3306/shop?a=b`, these parameters would replace the server or the login.
 _OTHER_LOGIN = (
     r"(?i)[?&;](host(addr|name)?|server(name)?|addr(ess)?|service|\w*socket|port(number)?"

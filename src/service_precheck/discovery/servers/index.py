@@ -161,7 +161,7 @@ def _with_port(settings: Settings, key: Key, address: Address) -> Address:
         if port := read_port(text):
             return address._replace(port=port, partners=(name,))
         if has_reference(text):
-            raise Skip("its port is a placeholder, and the gate does not expand placeholders")
+            raise Skip("its port is a placeholder that the gate cannot replace")
         raise Skip("the setting for its port is not a port number")
     return address
 

@@ -6,7 +6,7 @@ The server would count such a password as a wrong one, and might lock the accoun
 import re
 
 _PLACEHOLDERS = (
-    r"""".*"|'.*'""",  # quotes, which `docker run --env-file` keeps
+    r"`.*`",  # a shell's command, or quotes that only Node.js knows
     r".*\$\{\w.*\}.*|\$\(.*\)|\$[A-Z][A-Z_]+",  # ${NAME}, $(NAME), $NAME
     r"<%.*%>|\{\{.*\}\}|%env\(.*\)%|\$[a-z_]+\{.*\}",  # templates, and Grafana's $__file{PATH}
     r"ENC[(\[].*[)\]]|\{cipher\}.*",  # encrypted by Jasypt, SOPS or Spring Cloud
@@ -22,6 +22,11 @@ _PLACEHOLDERS = (
 def has_reference(text: str) -> bool:
     """Return True if an address contains the start of `${NAME}`, `$(NAME)` or `{{ NAME }}`."""
     return any(start in text for start in ("${", "$(", "{{"))
+
+
+def is_quoted(value: str) -> bool:
+    """Return True for a value in quotes, which `docker run --env-file` keeps."""
+    return bool(re.fullmatch(r"""(".*"|'.*')\n?""", value))
 
 
 def is_placeholder(value: str) -> bool:

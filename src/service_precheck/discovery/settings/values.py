@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterable, Mapping
 
+from service_precheck.core.file_settings import NO_FILES, FileSettings
 from service_precheck.core.text import escaped
 from service_precheck.net.addresses import is_address
 
@@ -16,10 +17,16 @@ class Settings:
 
     values: without the white space and the quotes around them.
     exact: the same values as the application gets them. A password may contain any character.
+    variables, files: where they come from.
     """
 
-    def __init__(self, values: Mapping[str, str], named: str = "") -> None:
-        """Keep the variable that the user has `named`, even if another one would replace it."""
+    def __init__(
+        self, variables: Mapping[str, str], files: FileSettings = NO_FILES, named: str = ""
+    ) -> None:
+        """Keep the setting that the user has `named`, even if another one would replace it."""
+        self.variables, self.files = variables, files
+        values = {name: text for name, text in files.values.items() if name not in variables}
+        values |= variables
         own = [name for name in values if not _is_service_link(name, values[name])]
         self.service_links = len(values) - len(own)
         own += [named] if named else []

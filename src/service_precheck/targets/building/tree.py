@@ -6,8 +6,10 @@ from functools import partial
 
 from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import UsageError, invalid, labelled
+from service_precheck.core.secrets import Password
 from service_precheck.targets.common_options import ON_TIMEOUT
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, map_leaves
+from service_precheck.targets.options.security import PASSWORD_ENV, USER
 from service_precheck.targets.syntax.phrases import read_address
 from service_precheck.targets.syntax.template import (
     REFERENCE,
@@ -88,6 +90,11 @@ class Builder:
             target = checked(target, template, self.variables)
             if self.probed:
                 check_for_probing(target, template, self.variables)
+            if target.has(PASSWORD_ENV) and self.variables.is_only_in_file(target[PASSWORD_ENV]):
+                password = Password(self.variables.values[target[PASSWORD_ENV]])
+                user = target.login_user
+                target = target.without(PASSWORD_ENV, USER)
+                return target.replace(user=user, password=password, is_password_inserted=True)
             if may_insert_password and (target.password or _has_empty_password(target, places)):
                 return target.replace(is_password_inserted=True)
             return target

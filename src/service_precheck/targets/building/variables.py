@@ -5,10 +5,11 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, similar
+from service_precheck.core.file_settings import NO_FILES, FileSettings
 from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
 from service_precheck.targets.option import is_usual_name
-from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
+from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK, PASSWORD_ENV
 from service_precheck.targets.syntax.template import OptionTemplate, Phrase, Place, Variable
 
 # Kubernetes sets `DB_PORT` to such a value for the Service `db`. The group is the port.
@@ -16,11 +17,25 @@ _SERVICE_LINK = r"(?:tcp|udp|sctp)://[\da-f.:\[\]]+:(\d+)"
 
 
 class Variables:
-    """The variables that are set. Those in `unknown` may be set, but we cannot see their values."""
+    """The values that `env(NAME)` sees: those of the `environment`, and else those of the `files`.
 
-    def __init__(self, values: Mapping[str, str], unknown: Collection[str] = ()) -> None:
-        self.values = values
+    The variables in `unknown` may be set, but we cannot see their values.
+    """
+
+    def __init__(
+        self,
+        environment: Mapping[str, str],
+        unknown: Collection[str] = (),
+        files: FileSettings = NO_FILES,
+    ) -> None:
+        self.environment = environment
         self.unknown = unknown
+        self.files = files
+        self.values = {**files.values, **environment} if files.values else environment
+
+    def is_only_in_file(self, name: str) -> bool:
+        """Return True for a setting that a probe would not find in the environment."""
+        return name in self.files.values and name not in self.environment
 
     def problems(self, used: Iterable[Variable]) -> list[InvalidInput]:
         """Return an error for each variable that is missing, or whose value cannot be right."""
@@ -80,7 +95,7 @@ class Variables:
 
     def _unset(self, variable: Variable) -> InvalidInput:
         name, prefix = variable.name, variable.written.partition("(")[0]
-        advice = "set it in the container's env, or export it; env() reads no files"
+        advice = "set it in the container's env, export it, or name its file with --env-file"
         if near := [f"env({known})" for known in similar(name, self.values, "_")]:
             advice = f"did you mean {' or '.join(near)}?"
         # A secret or a query may contain `env(`, too. But it hardly has a name in capitals there.
@@ -98,6 +113,8 @@ class Variables:
                 continue
             name = self.fill(option.value).decoded()
             reason = "" if name in self.unknown else secret_problem(self.values.get(name, ""))
+            if option.name != PASSWORD_ENV.name and self.is_only_in_file(name):
+                reason = "is not set, and this option does not read the files of auto"
             if not reason:
                 continue
             problem = f"the environment variable {name} {reason}"

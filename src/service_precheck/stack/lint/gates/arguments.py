@@ -8,7 +8,12 @@ from service_precheck.catalogue.lookup import service_named
 from service_precheck.core.errors import similar
 from service_precheck.protocols.kube.options import NODE_NAME_HINT, Spec
 from service_precheck.stack.lint.findings import Finding, Level, Rule, missing
-from service_precheck.stack.model.containers.gates import GateCall, gate, has_gate_image, is_gate
+from service_precheck.stack.model.containers.gates import (
+    GateCall,
+    gate,
+    is_gate,
+    may_have_any_variable,
+)
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.names.spelling import lookalikes
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
@@ -26,8 +31,7 @@ def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
         return
     found = gate(container)
     yield from _rejections(found, container.workload)
-    # Another image may set any variable.
-    if has_gate_image(container.spec):
+    if not may_have_any_variable(container):
         yield from _missing_node_name(found, container)
         yield from _missing_links(found, container)
     yield from _native_ports(found, container.workload)

@@ -16,7 +16,7 @@ from service_precheck.stack.model.containers.discovered import (
     may_find_server,
     switched_off_variables,
 )
-from service_precheck.stack.model.containers.gates import gate, has_gate_image, is_gate
+from service_precheck.stack.model.containers.gates import gate, is_gate, may_have_any_variable
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.names.hosts import place_of
@@ -37,9 +37,9 @@ def _finds_nothing(container: ResolvedContainer) -> bool:
     has_other_targets = call.targets or call.partial or call.unknown or call.paths
     if call.auto is None or call.errors or has_other_targets:
         return False
-    # Another image may set any variable, and a Secret may contain further targets.
+    # A Secret may contain further targets.
     has_hidden_targets = TARGETS_VARIABLE in container.environment.keys() - container.variables
-    if not has_gate_image(container.spec) or has_hidden_targets:
+    if may_have_any_variable(container) or has_hidden_targets:
         return False
     return not may_find_server(call.auto, container)
 
@@ -91,7 +91,7 @@ def _check_hidden_addresses(container: ResolvedContainer) -> Iterator[Finding]:
 def _requires_absent_server(container: ResolvedContainer) -> bool:
     """Return True if the manifests prove that `auto#required` finds no server."""
     auto = gate(container).auto
-    if auto is None or not auto[REQUIRED] or not has_gate_image(container.spec):
+    if auto is None or not auto[REQUIRED] or may_have_any_variable(container):
         return False
     return not may_find_server(auto, container)
 

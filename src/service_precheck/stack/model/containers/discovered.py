@@ -6,13 +6,15 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from service_precheck.auto.found_targets import discover
-from service_precheck.discovery.files import settings_in
+from service_precheck.core.file_settings import NO_FILES
+from service_precheck.discovery.files import with_file
 from service_precheck.discovery.for_variable import server_named
-from service_precheck.discovery.servers.addresses import Skip
 from service_precheck.discovery.servers.index import is_switched_off
 from service_precheck.discovery.settings.names import Meaning, key_named
 from service_precheck.discovery.settings.placeholders import has_reference
 from service_precheck.discovery.settings.values import Settings
+from service_precheck.formats import dotenv
+from service_precheck.formats.text import InvalidText
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.auto import FILE, LOGIN
@@ -27,18 +29,28 @@ _UNKNOWN = "$(UNKNOWN)"
 
 
 def guessed_targets(
-    auto: Target, written: Sequence[Node], gate: ResolvedContainer, *, has_timeout: bool
+    auto: Target,
+    written: Sequence[Node],
+    gate: ResolvedContainer,
+    *,
+    has_timeout: bool,
+    env_files: Sequence[str] = (),
 ) -> list[Node]:
     """Return the targets and groups that `auto` would add to the written ones."""
-    settings: dict[str, str] = {}
-    for path in auto[FILE]:
-        with suppress(Skip):
-            settings |= settings_in(gate.files.get(path, ""), path)
     # A variable overrides a file, even if the manifests do not show its value.
-    settings |= _variables(gate)
+    variables = _variables(gate)
+    loaded: dict[str, str] = {}
+    for path in env_files:
+        with suppress(InvalidText):
+            loaded |= dotenv.read(gate.files.get(path, ""), variables, loaded).values
+    variables, files = loaded | variables, NO_FILES
+    for path in auto[FILE]:
+        with suppress(InvalidText):
+            files = with_file(files, path, gate.files.get(path, ""), variables)
     # The manifests hide most credentials, and a login does not change the servers.
     auto = auto.without(LOGIN)
-    found = discover(settings, auto, written, gate.workload.pod_names, has_timeout=has_timeout)
+    pod = gate.workload.pod_names
+    found = discover(variables, auto, written, pod, files=files, has_timeout=has_timeout)
     return [at_offered_port(node, gate.workload.namespace, gate.stack) for node in found.targets]
 
 

@@ -8,17 +8,20 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from service_precheck.arguments import (
+    ENV_FILE,
     NON_BLOCKING_SUBCOMMANDS,
     before_command,
     misplaced_subcommand,
     read_gate_arguments,
+    variable,
     with_advice,
 )
 from service_precheck.connections.text import strictly_decoded
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
+from service_precheck.core.file_settings import NO_FILES
 from service_precheck.core.runtime import Runtime
 from service_precheck.migrations.needs import check_options
-from service_precheck.reading import TARGETS_VARIABLE, builder_for, lines, parse_all
+from service_precheck.reading import TARGETS_VARIABLE, builder_for, lines, names_files, parse_all
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import (
     GATES,
@@ -112,8 +115,16 @@ class GateCall:
     @property
     def paths(self) -> tuple[str, ...]:
         """The files after `--from`."""
-        paths = self.options.get("from")
-        return paths if isinstance(paths, tuple) else ()
+        return self._repeated("from")
+
+    @property
+    def env_files(self) -> tuple[str, ...]:
+        """The files after `--env-file`."""
+        return self._repeated(ENV_FILE.name)
+
+    def _repeated(self, option: str) -> tuple[str, ...]:
+        values = self.options.get(option)
+        return values if isinstance(values, tuple) else ()
 
 
 def is_gate(container: Container) -> bool:
@@ -140,6 +151,13 @@ def _runs_our_program(container: Container) -> bool:
 def has_gate_image(container: Container) -> bool:
     """Return True if a container has the image of the gate."""
     return container.image_name in GATES or is_injected(container)
+
+
+def may_have_any_variable(container: ResolvedContainer) -> bool:
+    """Return True if another image, or `--env-file`, may give a gate any variable."""
+    has_option = any(word.startswith(f"--{ENV_FILE.name}") for word in container.spec.words)
+    has_variable = variable(ENV_FILE) in container.declarations and not is_injected(container.spec)
+    return has_option or has_variable or not has_gate_image(container.spec)
 
 
 def _arguments(container: Container) -> list[str]:
@@ -178,7 +196,9 @@ def gate_targets(container: ResolvedContainer) -> tuple[Node, ...]:
             in_secrets += ((url, "") for url in urls)
     written = (*found.targets, *found.partial, *_valid(in_secrets, {}))
     if found.auto:
-        guessed = guessed_targets(found.auto, written, container, has_timeout=found.has_timeout)
+        guessed = guessed_targets(
+            found.auto, written, container, env_files=found.env_files, has_timeout=found.has_timeout
+        )
         return (*written, *guessed)
     return written
 
@@ -204,6 +224,8 @@ class _Reader:
         self._words = [as_started(word, self._values) for word in before_command(arguments)]
         self._parsed = read_gate_arguments([*self._words, *arguments[len(self._words) :]], {})
         self._entries = [entry for entry in self._all_entries() if self._is_final(entry[0])]
+        has_files = any(names_files(text) for text, _ in self._entries)
+        self._may_have_any_name = has_files or may_have_any_variable(container)
         if container.spec.command and container.spec.words[1:2] in (["check"], ["monitor"]):
             # These subcommands ignore the option.
             self._entries = [
@@ -300,16 +322,15 @@ class _Reader:
             names += use.findall(target)
             ports += _PORT_VARIABLE.findall(_OPTIONS.sub("", target))
         names = [name for name in names if name not in self._values]
-        if not has_gate_image(self._container.spec):
-            # Another image may set any variable.
+        if self._may_have_any_name:
             return tuple(names)
         may_have = self._container.may_have
         return tuple(name for name in names if may_have(name, as_port=name in ports))
 
     def _may_hide_login(self, text: str) -> bool:
         """Return True for `env(DB_HOST)` if variables that we cannot see may belong to it."""
-        spec, names = self._container.spec, _whole_variables(text)
-        may_have_others = not has_gate_image(spec) or self._container.has_hidden_variables
+        names = _whole_variables(text)
+        may_have_others = self._may_have_any_name or self._container.has_hidden_variables
         return may_have_others and any(may_hide_login(self._container, name) for name in names)
 
     def _is_skipped(self, error: InvalidInput, variables: Variables) -> bool:
@@ -457,7 +478,9 @@ def _parse(
 ) -> tuple[tuple[Node, ...], tuple[InvalidInput, ...]]:
     """Return either the targets, or the errors in them."""
     try:
-        return parse_all(entries, values, probed=False, in_annotation=in_annotation).members, ()
+        return parse_all(
+            entries, values, probed=False, in_annotation=in_annotation, files=NO_FILES
+        ).members, ()
     except UsageError as error:
         return (), error.errors
 

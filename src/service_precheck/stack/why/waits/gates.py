@@ -254,7 +254,9 @@ def _guessed(cluster: Cluster, container: LiveContainer) -> list[Node]:
     if call.auto is None:
         return []
     written, resolved = nodes_of(cluster, container), container.resolved(cluster.stack)
-    return guessed_targets(call.auto, written, resolved, has_timeout=call.has_timeout)
+    return guessed_targets(
+        call.auto, written, resolved, has_timeout=call.has_timeout, env_files=call.env_files
+    )
 
 
 def _starts_without_guesses(call: GateCall) -> bool:

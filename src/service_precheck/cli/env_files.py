@@ -1,0 +1,40 @@
+"""`--env-file`: set variables for the gate, its probes and its command."""
+
+import os
+from collections.abc import Iterable, Mapping
+
+from service_precheck.formats import dotenv
+from service_precheck.formats.text import InvalidText
+from service_precheck.system.environment import command_name
+from service_precheck.system.files import MAX_SETTINGS_BYTES
+from service_precheck.targets.masking import mask
+
+from .files import read_input, source_name
+from .printing import print_error
+
+OPTION = "--env-file"
+
+
+def load(
+    paths: Iterable[str], environment: Mapping[str, str], timeout: float | None = None
+) -> dict[str, str]:
+    """Add the variables in some files to this process, and return the `environment` with them.
+
+    A later file wins, but no file replaces a real variable. Raises UsageError and TimeoutError.
+    """
+    loaded: dict[str, str] = {}
+    for path in paths:
+        text = read_input(path, OPTION, MAX_SETTINGS_BYTES, timeout)
+        try:
+            found = dotenv.read(text, environment, loaded)
+        except InvalidText as error:
+            raise error.in_file(mask(path), OPTION) from None
+        loaded |= found.values
+        for name in found.incomplete:
+            if name not in environment:
+                # The name of the missing variable may be a part of a password.
+                note = f"{name} in {source_name(path)} refers to a variable that is not set"
+                print_error(f"{command_name()}: note: {note}, so it keeps its ${{...}}\n")
+    for name, value in loaded.items():
+        os.environ.setdefault(name, value)
+    return {**loaded, **environment}

@@ -1,0 +1,112 @@
+r"""Read a dotenv file. python-dotenv parses it, and this module replaces the references in it.
+
+The library's own expansion would turn a missing name into nothing, and would expand inside single
+quotes. Either could make a wrong password out of a right one.
+
+| outside single quotes | result |
+|---|---|
+| `${NAME}`, `$NAME` | the value; if NAME is not set, the text stays as it is |
+| `${NAME-text}` | the text, if NAME is not set |
+| `${NAME:-text}` | the text, if NAME is not set or is empty |
+| `\$` | a dollar sign |
+"""
+
+import io
+import re
+from collections import ChainMap
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from dotenv.parser import parse_stream
+
+from .text import InvalidText, reject_nul
+
+# References to references can make a small file fill the memory.
+MAX_INSERTED_LENGTH = 1 << 20
+_NAME = re.compile(r"[\w.:-]+")
+_REFERENCE = re.compile(
+    r"\\\$"
+    r"|\$(?P<bare>[A-Za-z]\w*)"
+    r"|\$\{(?P<name>[\w.]+)(?:(?P<operator>:?[-?])(?P<text>(?:[^{}]|\{[^{}]*\})*))?\}"
+)
+
+
+class Dotenv(NamedTuple):
+    """The variables in a file, and the names of those that still have a `${NAME}` in them."""
+
+    values: dict[str, str]
+    incomplete: list[str]
+
+
+class _Assignment(NamedTuple):
+    name: str
+    value: str
+    line: int
+    is_literal: bool
+
+
+def read(text: str, environment: Mapping[str, str], earlier: Mapping[str, str]) -> Dotenv:
+    """Return the variables in a text. Raises InvalidText.
+
+    A reference gets the value from the `environment`, or else from this file, or else from the
+    `earlier` files.
+    """
+    assignments = list(_assignments(text))
+    found = Dotenv({}, [])
+    # A reference may also come before a plain value.
+    plain = {name: value for name, value, _, is_literal in assignments if is_literal}
+    expansion = _Expansion(ChainMap(dict(environment), found.values, plain, dict(earlier)))
+    for name, value, line, is_literal in assignments:
+        expansion.is_complete = True
+        found.values[name] = value if is_literal else expansion.expanded(value, line)
+        if not expansion.is_complete:
+            found.incomplete.append(name)
+    return found
+
+
+def _assignments(text: str) -> Iterator[_Assignment]:
+    reject_nul(text)
+    for name, value, (source, line), is_invalid in parse_stream(io.StringIO(text, newline=None)):
+        # The source starts with the empty lines before the assignment.
+        line += source.removesuffix(source.lstrip()).count("\n")
+        if is_invalid or (name and not _NAME.fullmatch(name)):
+            advice = "write NAME=VALUE, close each quote, and start a comment with #"
+            raise InvalidText("this is not a line of a dotenv file", line, advice)
+        if name and value is not None:
+            written = source.partition("=")[2]
+            if re.match(r"[ \t]+#", written):
+                # Only the newest versions of the library see the comment in `NAME= # comment`.
+                value = ""
+            is_literal = "$" not in value or written.lstrip().startswith("'")
+            yield _Assignment(name, value, line, is_literal)
+
+
+class _Expansion:
+    """Replaces the references in one file. A missing `${NAME}` makes `is_complete` False."""
+
+    def __init__(self, values: Mapping[str, str]) -> None:
+        self._values = values
+        self._inserted = 0
+        self.is_complete = True
+
+    def expanded(self, text: str, line: int) -> str:
+        return _REFERENCE.sub(lambda reference: self._replacement(reference, line), text)
+
+    def _replacement(self, reference: re.Match[str], line: int) -> str:
+        if reference[0] == "\\$":
+            return "$"
+        value, operator = (
+            self._values.get(reference["name"] or reference["bare"]),
+            reference["operator"],
+        )
+        if (operator == "-" and value is None) or (operator == ":-" and not value):
+            return self.expanded(reference["text"], line)
+        if value is None:
+            # Without braces, this is more likely a part of a password.
+            self.is_complete &= bool(reference["bare"])
+            return reference[0]
+        self._inserted += len(value)
+        if self._inserted > MAX_INSERTED_LENGTH:
+            problem = f"the references insert more than {MAX_INSERTED_LENGTH >> 20} MiB"
+            raise InvalidText(problem, line, "put a value in single quotes to keep it as it is")
+        return value

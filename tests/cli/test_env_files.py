@@ -1,0 +1,109 @@
+"""`--env-file` sets variables for the gate and for its command."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.editors import SAVED
+from harness.ports import free_port
+from harness.process import CLI, Gate, call, run
+from harness.sockets import Server, answer
+
+SHOW = (sys.executable, "-c", "import json, os; print(json.dumps(dict(os.environ)))")
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.slow
+def test_the_command_gets_the_variables():
+    """A later file wins, and no file replaces a real variable, not even an empty one."""
+    Path("a").write_text("A=a\nB=a\nREAL=a\nEMPTY=a\nPRECHECK_TARGETS=localhost\nPRECHECK_QUIET=true")
+    Path("b").write_text("B=b\nBOTH=${A}${B}${REAL}\n")
+    done = run("--env-file", "a", "--env-file=b", "--", *SHOW, env={"REAL": "real", "EMPTY": ""})
+    expected = {"A": "a", "B": "b", "BOTH": "abreal", "REAL": "real", "EMPTY": ""}
+    assert json.loads(done.stdout).items() >= expected.items()
+    assert done.stderr == ""
+
+
+@pytest.mark.slow
+def test_a_pipe():
+    """People decrypt a file into a pipe."""
+    with Gate("--env-file=/dev/stdin", "env(HOST)", stdin=subprocess.PIPE) as gate:
+        gate.stdin.write(b"HOST=localhost\n")
+        gate.stdin.close()
+        assert gate.wait().status == 0
+
+
+@pytest.mark.slow
+def test_the_monitor():
+    """It takes its targets from the file, too."""
+    Path(".env").write_text("PRECHECK_TARGETS=env(HOST)\nHOST=localhost")
+    arguments = ("monitor", "--env-file=.env", f"--port=127.0.0.1:{free_port()}")
+    with Gate(*arguments, command=CLI) as monitor:
+        monitor.wait_output("watching 1 target")
+
+
+@pytest.mark.parametrize("saved", SAVED)
+def test_a_probe_gets_the_variables(saved):
+    """`#password-env=` reads its variable at each attempt."""
+    with Server(answer(b"\r\n", b"-NOAUTH Authentication required.\r\n")) as server:
+        Path(".env").write_bytes(SAVED[saved](f"KV={server.address}\nSECRET=tülip  # old\n"))
+        done = call("check", "--env-file", ".env", "redis://env(KV)#password-env=SECRET")
+        assert "\r\ntülip\r\n".encode() in server.connections[-1].received
+    assert "tülip" not in done.stdout + done.stderr
+
+
+def test_a_missing_name():
+    """The note names the variable in the file, because the reference may be part of a password."""
+    Path(".env").write_text("REDIS_HOST=kv\nREDIS_PASSWORD=tu${lip7}")
+    done = call("explain", "auto#login", env={"PRECHECK_ENV_FILE": ".env"})
+    assert "REDIS_PASSWORD in .env refers to a variable that is not set" in done.stderr
+    assert "does not log in" in done.stdout
+    assert "lip7" not in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(
+    ("content", "problem"),
+    [
+        (None, "No such file or directory"),
+        (b'A=1\nB="hunter2', "(--env-file, line 2: '.env')"),
+        (b"B=hunter2\0", "NUL character"),
+        (b"#" * 300_000, "larger than 256 KiB"),
+    ],
+    ids=["missing", "invalid", "binary", "large"],
+)
+@pytest.mark.parametrize("subcommand", ["check", pytest.param("wait", marks=pytest.mark.slow)])
+def test_an_unusable_file(content, problem, subcommand):
+    """The status is 2, and the command does not start."""
+    if content:
+        Path(".env").write_bytes(content)
+    if subcommand == "wait":
+        done = run("--env-file=.env", "localhost", "--", *SHOW)
+    else:
+        done = call("check", "--env-file=.env", "localhost")
+    assert (done.status, done.stdout) == (2, "")
+    assert problem in done.stderr
+    assert "hunter2" not in done.stderr
+
+
+@pytest.mark.parametrize("subcommand", ["check", "explain"])
+@pytest.mark.parametrize("target", ["auto", "auto#required"])
+def test_the_advice(subcommand, target):
+    """The gate never loads `.env` unasked. It shows the flag, unless the user has written it."""
+
+    def output(*options):
+        done = call(subcommand, target, *options)
+        return done.stdout + done.stderr
+
+    assert "--env-file" not in output()
+    Path(".env").write_text("REDIS_HOST=unasked")
+    assert "add --env-file .env" in output()
+    assert "unasked" not in output()
+    assert "--env-file" not in output(f"--env-file={os.devnull}")

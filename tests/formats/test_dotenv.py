@@ -1,0 +1,36 @@
+"""References in a dotenv file never turn a value into a wrong one."""
+
+import pytest
+
+from service_precheck.formats import dotenv
+
+
+@pytest.mark.parametrize(
+    ("written", "value"),
+    [
+        ("${OWN}-${REAL}-${EARLIER}-${LATER}", "own-real-earlier-later"),
+        ('"$OWN/$REAL"', "own/real"),
+        ("'${OWN} $OWN'", "${OWN} $OWN"),
+        (r'"\${OWN} \$OWN"', "${OWN} $OWN"),
+        ("${MISSING:-a}${EMPTY:-b}${OWN:-c}", "abown"),
+        ("${MISSING-a}${EMPTY-b}", "a"),
+        ("${MISSING:-${OWN}}", "own"),
+        ("${OWN:?set it}", "own"),
+        ("${LITERAL}", "${OWN}"),
+        ("pa$$word$", "pa$$word$"),
+        (" # only a comment", ""),
+        ('"two\nlines"', "two\nlines"),
+    ],
+)
+def test_references(written, value):
+    """The real variables come first, then this file, and then the earlier files."""
+    text = f"OWN=own\nREAL=file\nEMPTY=\nLITERAL='${{OWN}}'\nVALUE={written}\nLATER=later\n"
+    found = dotenv.read(text, {"REAL": "real"}, {"OWN": "earlier", "EARLIER": "earlier"})
+    assert found.values["VALUE"] == value
+    assert found.incomplete == []
+
+
+@pytest.mark.parametrize("written", ["a${MISSING}b", "${VALUE}", "${MISSING:?set it}"])
+def test_a_missing_name(written):
+    """The reference stays, so that discovery sees a placeholder instead of a shorter password."""
+    assert dotenv.read(f"VALUE={written}", {}, {}) == ({"VALUE": written}, ["VALUE"])
