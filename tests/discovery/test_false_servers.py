@@ -2,13 +2,14 @@
 
 import base64
 import json
+import socket
 
 import pytest
 
 from harness.attempts import ask_with, built, verdict_on
 from harness.fixtures import Enter
 from harness.http_servers import ScriptedHTTP, respond
-from harness.sockets import Server, answer, hang, say
+from harness.sockets import Server, answer, close, hang, say
 from harness.tls import TLS, Authority
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
@@ -113,3 +114,85 @@ def test_no_tls_beside_a_setting_with_another_prefix(form: str, enter: Enter) ->
     url = f"redis://:{PASSWORD}@{server.address}"
     assert ask_with(form, JOBS__CELERY__BROKER_URL=url, JOBS__CELERY__SSL_ACTIVE="True").ready
     assert not has_password(server)
+
+
+def only_tls(authority):
+    """Return a server with TLS that also records what a plain client sends."""
+    tls = TLS(authority.issue())
+
+    def behave(connection):
+        if connection.socket.recv(1, socket.MSG_PEEK) != b"\x16":
+            connection.read()
+        elif tls.accept(connection):
+            say(NEEDS_PASSWORD)(connection)
+
+    return Server(behave)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("form", ["auto#login", "env(SHOP_URL)"])
+@pytest.mark.parametrize("scheme", ["redis", "mqtt", "clickhouse", "influxdb", "amqp", "mongodb"])
+def test_a_url_at_a_port_with_tls(scheme, form, enter, authority):
+    """The application may turn TLS on in its code, so the gate opens without a login."""
+    server = enter(only_tls(authority))
+    verdict = ask_with(form, SHOP_URL=f"{scheme}://app:{PASSWORD}@{server.address}")
+    assert verdict.ready
+    assert "does not answer in plain" in verdict.warning
+    assert not has_password(server)
+
+
+@pytest.mark.slow
+def test_a_url_with_an_option_at_a_port_with_tls(enter, authority):
+    """The option needs the login, so the gate waits."""
+    server = enter(only_tls(authority))
+    url = f"redis://:{PASSWORD}@{server.address}"
+    assert not ask_with("env(REDIS_URL)#role=primary", REDIS_URL=url).ready
+    assert not has_password(server)
+
+
+@pytest.mark.parametrize(
+    ("behaviour", "cause"),
+    [(say(WEB_PAGE), "protocol"), pytest.param(close, "closed-early", marks=pytest.mark.slow)],
+)
+def test_a_url_at_another_server(behaviour, cause, enter):
+    """Unlike the name of a variable, a URL leaves no doubt about the protocol."""
+    server = enter(Server(behaviour))
+    assert ask_with("auto#login", REDIS_URL=f"redis://:{PASSWORD}@{server.address}").cause == cause
+    assert not has_password(server)
+
+
+def asks_for_clear_text(authority):
+    """Return a PostgreSQL server with TLS that asks for the password, and then leaves."""
+    tls = TLS(authority.issue())
+
+    def behave(connection):
+        connection.read_exactly(8)
+        if connection.write(b"S") and tls.accept(connection) and connection.read():
+            connection.write(b"R\0\0\0\x08\0\0\0\x03")
+            connection.read()
+
+    return Server(behave)
+
+
+@pytest.mark.parametrize("form", ["auto#login", "env(DATABASE_URL)"])
+@pytest.mark.parametrize(
+    ("query", "variables", "is_trusted", "gets_password"),
+    [
+        ("", {}, False, False),
+        ("", {}, True, True),
+        ("?sslmode=require", {}, False, True),
+        ("?sslmode=prefer", {}, False, True),
+        ("", {"PGSSLMODE": "require"}, False, True),
+    ],
+)
+def test_clear_text_for_postgresql(
+    form, query, variables, is_trusted, gets_password, enter, authority, monkeypatch
+):
+    """Without a written mode, only a server with a trusted certificate gets it."""
+    if is_trusted:
+        monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
+    server = enter(asks_for_clear_text(authority))
+    url = f"postgres://app:{PASSWORD}@{server.address}/shop{query}"
+    verdict = ask_with(form, DATABASE_URL=url, **variables)
+    assert has_password(server) == gets_password
+    assert (verdict.ready and "sslmode=require" in verdict.warning) == (not gets_password)

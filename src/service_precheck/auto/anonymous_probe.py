@@ -141,14 +141,25 @@ def _look(target: Target, attempt: Attempt) -> Verdict:
 def _reaction(target: Target, attempt: Attempt, verdict: Verdict) -> _Reaction:
     if aborted_handshake_hint(target, attempt.greetings):
         return _Reaction.GREETED_AS_MYSQL
-    has_plain_reply = any(data and not data.startswith(TLS_RECORDS) for data in attempt.greetings)
+    is_plain = has_plain_reply(attempt)
     # With an SRV record, the target's own host is not a server to connect to.
-    if verdict.cause is Cause.CLOSED_EARLY and not has_plain_reply and not target.is_set(SRV):
+    if verdict.cause is Cause.CLOSED_EARLY and not is_plain and not target.is_set(SRV):
         return _Reaction.CLOSED
-    may_expect_tls = not has_plain_reply or _has_received(attempt, _BAD_REQUEST)
-    if verdict.cause in (Cause.NO_REPLY, Cause.PROTOCOL) and may_expect_tls:
+    is_ignored = not is_plain or _has_received(attempt, _BAD_REQUEST)
+    if verdict.cause in (Cause.NO_REPLY, Cause.PROTOCOL) and is_ignored:
         return _Reaction.IGNORED
     return _Reaction.ANSWERED
+
+
+def has_plain_reply(attempt: Attempt) -> bool:
+    """Return True if a peer has sent anything but TLS."""
+    return any(data and not data.startswith(TLS_RECORDS) for data in attempt.greetings)
+
+
+def may_expect_tls(attempt: Attempt, verdict: Verdict) -> bool:
+    """Return True if a peer has refused a plain request as a server with TLS would."""
+    is_refusal = verdict.cause in (Cause.CLOSED_EARLY, Cause.PROTOCOL) and bool(attempt.accepted)
+    return is_refusal and (not has_plain_reply(attempt) or _has_received(attempt, _BAD_REQUEST))
 
 
 def _try_tls(target: Target, attempt: Attempt) -> Verdict | None:

@@ -20,6 +20,10 @@ server `Speaks` passes from one attempt to the next:
 (*) A server that ignores PostgreSQL's request, but reacts to another, counts here, too. The result
 is "not ready" instead if the settings demand TLS, or an option needs the login.
 
+A driver's string shows the protocol, but the application may turn TLS on in its code. So without
+TLS, its server gets the same request. Any reply in the protocol leads to step 2. A server that
+expects TLS counts as in the third row, and another protocol is "not ready".
+
 **2. The login.** If no setting names a database, the default one need not exist. If none shows
 where MongoDB has the user, it may be in the application's database, or in `admin`.
 
@@ -81,6 +85,8 @@ def _probe(target: Target, inference: Inference, attempt: Attempt) -> Verdict:
     verdict = None
     if inference.check is Check.PROTOCOL_THEN_LOGIN:
         verdict = _check_protocol(target, inference, attempt)
+    elif inference.check is Check.REPLY_THEN_LOGIN:
+        verdict = _check_reply(target, inference, attempt)
     verdict = verdict or _log_in(target, attempt)
     if verdict.ready:
         return verdict
@@ -110,6 +116,30 @@ def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> V
         if reply.cause in _FOREIGN and not _is_mysql(attempt):
             return _of_other_protocol(target, answer)
     if not _shows_protocol(reply, inference):
+        return reply
+    peer.speaks = Speaks.AS_GUESSED
+    return None
+
+
+def _check_reply(target: Target, inference: Inference, attempt: Attempt) -> Verdict | None:
+    """Take step 1 for a driver's string. Return None if the server may get the credentials."""
+    peer = attempt.state(Peer)
+    if peer.speaks is Speaks.AS_GUESSED or wants_tls(target) or not target.has_credentials():
+        return None
+    anonymous = _without_login(target)
+    reply = _ask(anonymous, attempt)
+    if _is_mysql(attempt):
+        return reply
+    if not inference.is_demanding and anonymous_probe.may_expect_tls(attempt, reply):
+        answer = anonymous_probe.probe(anonymous, attempt)
+        if not answer.ready:
+            return answer
+        # Behind a proxy, the right server may have started between the two connections.
+        attempt.greetings.clear()
+        reply = _ask(anonymous, attempt)
+        if anonymous_probe.may_expect_tls(attempt, reply):
+            return _of_other_protocol(target, answer)
+    if reply.cause is Cause.PROTOCOL or not anonymous_probe.has_plain_reply(attempt):
         return reply
     peer.speaks = Speaks.AS_GUESSED
     return None

@@ -331,9 +331,13 @@ def _failover(connection: Connection, written: Target) -> Failover:
 def _check_for(connection: Connection, server: Server) -> Check:
     """Return whether the server must first answer a probe without credentials."""
     service = service_named(connection.scheme)
-    if not connection.is_inferred or service is None or service.handshake_limit:
+    if service is None or service.handshake_limit:
         # MySQL greets its clients, and would count that probe as a failed login.
         return Check.LOGIN
+    if not connection.is_inferred:
+        has_own_probe = service.probe and service.category.is_backing_service
+        may_hide_tls = has_own_probe and not service.negotiates_tls
+        return Check.REPLY_THEN_LOGIN if may_hide_tls else Check.LOGIN
     # PostgreSQL asks for the password. But it cannot be probed for ever at a port of MySQL.
     shares_port = [other.hosts for other in server.connections].count(connection.hosts) > 1
     return Check.LOGIN if service.negotiates_tls and not shares_port else Check.PROTOCOL_THEN_LOGIN

@@ -11,6 +11,9 @@ class Check(Enum):
     ANSWER = auto()
     # The server must answer in the scheme's protocol before it gets the credentials.
     PROTOCOL_THEN_LOGIN = auto()
+    # A driver's string shows the protocol, but the application may add TLS in its code. So the
+    # server must reply in plain text before it gets the credentials.
+    REPLY_THEN_LOGIN = auto()
     # The probe runs as for a target that the user has written.
     LOGIN = auto()
 

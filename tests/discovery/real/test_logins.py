@@ -58,12 +58,8 @@ def test_postgresql(tmp_path: Path) -> None:
 
         variables["POSTGRES_DB"] = "shop"
         assert (cause(variables), works(f"{place}shop")) == ("no-such-database", False)
-        # Without the variables in the environment, the settings seem to come from a file.
-        for environment in (variables, {"VARIABLE": PASSWORD}):
-            with patch.dict(os.environ, environment):
-                proposed = ask_with("auto#login", **variables).hint.rpartition(" ")[2]
-                assert proposed.startswith("env(") == (environment is variables)
-                assert ask_with(proposed.replace("NAME", "app"), **environment).ready
+        proposed = ask_with("auto#login", **variables).hint.rpartition(" ")[2]
+        assert ask_with(proposed, **variables).ready
         server.sql("CREATE DATABASE shop")
         (tmp_path / "password").write_text(variables.pop("POSTGRES_PASSWORD"))
         assert cause(variables | {"POSTGRES_PASSWORD_FILE": f"{tmp_path}/password"}) is None

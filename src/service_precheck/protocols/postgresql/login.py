@@ -54,6 +54,10 @@ _SCRAM = "SCRAM-SHA-256"
 _SCRAM_PLUS = "SCRAM-SHA-256-PLUS"
 
 
+class Unverified(Exception):
+    """Raised if a server asks for clear text over TLS, but has not proved that it may get it."""
+
+
 def receive_request(server: Client) -> tuple[int, bytes]:
     """Return the number and the data of the next authentication message."""
     kind, body = server.receive()
@@ -69,7 +73,7 @@ def log_in(server: Client, target: Target, *, private: bool) -> None:
     """Log in, and wait until the server is ready for a query.
 
     If `private` is true, the probe may send the password in clear text. Raises ServerError if the
-    server refuses the login, and NotReady for other problems.
+    server refuses the login, Unverified, and NotReady for other problems.
     """
     method, data = receive_request(server)
     _check_method(server, target, method, data)
@@ -127,6 +131,8 @@ def _send_password(server: Client, target: Target, method: int, data: bytes, pri
         hint = f"{USER_ALONE.correction}; without the user, the gate checks only the server"
         raise blocked(Cause.AUTH_REFUSED, seen, hint)
     if method == Authentication.PASSWORD and not private:
+        if server.tls:
+            raise Unverified
         hint = "enable TLS on the server, or allow clear text with #tls=off"
         seen = f"{server.peer} requires the password in clear text, without TLS"
         raise cannot_log_in(seen, hint)

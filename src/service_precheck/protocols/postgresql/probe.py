@@ -17,10 +17,11 @@ log this (see `recv_password_packet` in its `auth.c`), but it would log a wrong 
 """
 
 from collections.abc import Iterator
+from contextlib import suppress
 
 from service_precheck.catalogue.lookup import default_port
-from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.causes import TLS_CAUSES, Cause
+from service_precheck.core.errors import NotReady, blocked, cannot_log_in
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.migrations.needs import waits_for_migrations
@@ -61,7 +62,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if isinstance(attempt.kept, Stream):
         attempt.kept.close_after_reply(attempt, MAX_KEPT_SECONDS)
     try:
-        return _probe_once(target, spec, attempt, spec.tls)
+        return _probe_with_tls(target, spec, attempt)
     except ServerError as error:
         if not spec.allows_plaintext or not error.encrypted or not error.no_matching_rule:
             raise _explain(spec, error) from error
@@ -71,6 +72,20 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         return _probe_once(target, spec, attempt, "off")
     except ServerError as second:
         raise _explain(spec, first if second.no_matching_rule else second) from second
+
+
+def _probe_with_tls(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
+    """Probe in the target's mode of TLS. Verify the certificate if the login needs that."""
+    with suppress(login.Unverified):
+        return _probe_once(target, spec, attempt, spec.tls)
+    try:
+        return _probe_once(target, spec, attempt, "require")
+    except NotReady as error:
+        if error.verdict.cause not in TLS_CAUSES:
+            raise
+        seen = f"{error.verdict.seen}, and the server requires the password in clear text"
+        hint = "name the application's mode, such as sslmode=require or PGSSLMODE=require"
+        raise cannot_log_in(seen, hint) from error
 
 
 def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
@@ -83,11 +98,11 @@ def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdi
         has_session = False
         try:
             if tls != "off":
-                _start_tls(target, spec, server)
+                _start_tls(target, spec, server, tls)
             has_session = True
             if not spec.user:
                 return _check_without_login(spec, server)
-            return _check(target, spec, server, attempt)
+            return _check(target, spec, server, attempt, tls)
         except NotReady as error:
             if error.verdict.cause != Cause.NO_REPLY or error.verdict.hint:
                 raise
@@ -97,12 +112,10 @@ def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdi
             raise silent from error
 
 
-def _start_tls(target: Target, spec: Spec, server: Client) -> None:
+def _start_tls(target: Target, spec: Spec, server: Client, tls: str) -> None:
     if server.offers_tls():
         settings = (
-            connections.tls_settings(target)
-            if spec.tls == "require"
-            else TlsSettings(insecure=True)
+            connections.tls_settings(target) if tls == "require" else TlsSettings(insecure=True)
         )
         server.start_tls(settings, target.host)
         connections.require_tls_version(target, server.peer, server.tls)
@@ -136,7 +149,7 @@ def _check_without_login(spec: Spec, server: Client) -> Verdict:
     return requires_login(f"{server.peer} requires authentication by {name} ({security.NO_LOGIN})")
 
 
-def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verdict:
+def _check(target: Target, spec: Spec, server: Client, attempt: Attempt, tls: str) -> Verdict:
     """Log in, and run the checks that the target's options add."""
     server.start(
         user=spec.user,
@@ -145,7 +158,10 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
         application_name=NAME,
         **spec.session,
     )
-    login.log_in(server, target, private=bool(server.tls) or spec.tls == "off")
+    # If discovered settings name no mode, the application may verify the certificate in its code.
+    is_tls_enough = tls == "require" or not target.inference or target.has(security.STARTTLS)
+    is_private = bool(server.tls) and is_tls_enough
+    login.log_in(server, target, private=is_private or spec.tls == "off")
     session = PostgresSession(server, spec, attempt.deadline)
     try:
         proven = [_check_state(spec, server)]
