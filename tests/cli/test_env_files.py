@@ -24,7 +24,9 @@ def _folder(tmp_path, monkeypatch):
 @pytest.mark.slow
 def test_the_command_gets_the_variables():
     """A later file wins, and no file replaces a real variable, not even an empty one."""
-    Path("a").write_text("A=a\nB=a\nREAL=a\nEMPTY=a\nPRECHECK_TARGETS=localhost\nPRECHECK_QUIET=true")
+    Path("a").write_text(
+        "A=a\nB=a\nREAL=a\nEMPTY=a\nPRECHECK_TARGETS=localhost\nPRECHECK_QUIET=true"
+    )
     Path("b").write_text("B=b\nBOTH=${A}${B}${REAL}\n")
     done = run("--env-file", "a", "--env-file=b", "--", *SHOW, env={"REAL": "real", "EMPTY": ""})
     expected = {"A": "a", "B": "b", "BOTH": "abreal", "REAL": "real", "EMPTY": ""}

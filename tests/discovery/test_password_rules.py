@@ -5,10 +5,14 @@ are independent of each other. The tests compare the protection of each password
 send with the protection that each connection demands if it is alone.
 """
 
+import json
 import re
+import tempfile
+from pathlib import Path
 from typing import NamedTuple
 
 import pytest
+import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -238,3 +242,79 @@ def test_a_named_url_replaces_its_parts(kind: Kind, data: st.DataObject) -> None
     host = Connection(kind, second, is_url=False, host=data.draw(st.sampled_from(("db", "other"))))
     sent = logins(variables_of([url, host]), "auto#login", f"env({url.name})")
     assert [target.host for target in sent] == list(dict.fromkeys(("db", host.host)))
+
+
+def nested(variables):
+    """Return `{"db": {"host": ...}}` for `DB_HOST`. A name may be the start of another one."""
+    tree = {}
+    for name, value in variables.items():
+        parent, _, rest = name.lower().partition("_")
+        tree.setdefault(parent, {})[rest.replace("_", ".")] = value
+    return tree
+
+
+def as_lines(variables, start=""):
+    return "".join(f"{start}{name}={value}\n" for name, value in variables.items())
+
+
+# Each function returns the name and the text of a file.
+FILES = (
+    lambda values: (".env", as_lines(values)),
+    lambda values: ("a.properties", as_lines(values)),
+    lambda values: ("a.ini", as_lines(values)),
+    lambda values: ("a.json", json.dumps(nested(values))),
+    lambda values: ("a.yaml", yaml.safe_dump(nested(values))),
+)
+# Here, the settings name no servers.
+VARIANTS = (
+    lambda values: ("a.yaml", yaml.safe_dump_all([{}, nested(values)])),
+    lambda values: ("a.yaml", yaml.safe_dump({"%prod": nested(values)})),
+    lambda values: ("a.properties", f"#---\n{as_lines(values)}"),
+    lambda values: ("a.properties", as_lines(values, "%prod.")),
+    lambda values: (".env", f"CONFIG_JSON='{json.dumps(nested(values))}'"),
+)
+
+
+def logins_with_file(file, variables, *texts):
+    name, text = file
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, name).write_text(text)
+        return logins(variables, f"auto#login#file={folder}/{name}", *texts)
+
+
+@settings(max_examples=300)
+@given(applications(), st.sampled_from(FILES), st.data())
+def test_a_file_is_as_good_as_variables(application, as_file, data):
+    """Any part of the settings may be in a file. Both forms still send the same passwords."""
+    variables = variables_of(application)
+    names = data.draw(st.sets(st.sampled_from(sorted(variables))))
+    file = as_file({name: variables[name] for name in sorted(names)})
+    rest = {name: value for name, value in variables.items() if name not in names}
+    for target in logins_with_file(file, rest):
+        assert target.password.reveal() == f"for-{target.host}"
+        for connection in application:
+            if connection.host == target.host:
+                assert_protects(target, connection)
+    named = f"env({application[0].name})"
+    if application[0].name in rest:
+        sent = [target for target in logins_with_file(file, rest, named) if not target.found_in]
+        assert sent == logins(variables, named)
+
+
+@settings(max_examples=300)
+@given(st.sampled_from(KINDS), st.sampled_from(VARIANTS), st.booleans(), st.data())
+def test_a_variant_never_weakens_a_login(kind, as_file, is_url, data):
+    """A profile or a JSON value changes a connection. The gate meets the demands of both."""
+    base = Connection(kind, kind.prefixes[0], is_url, switch=data.draw(st.sampled_from(SWITCHES)))
+    changed = base._replace(
+        parameters=data.draw(st.just("") | parameters(kind)),
+        switch=data.draw(st.sampled_from(SWITCHES)) or base.switch,
+    )
+    changes = dict(changed.variables.items() - base.variables.items())
+    for others in ((), (f"env({base.name})",)):
+        sent = logins_with_file(as_file(changes), base.variables, *others)
+        if not changes:
+            assert len(sent) == len(logins(base.variables, "auto#login"))
+        for target in sent:
+            (expected,) = logins(base.variables | changes, f"env({base.name})")
+            assert protection(target) >= protection(expected)

@@ -16,6 +16,7 @@ STRICT_URL = f"{URL}?sslmode=verify-full"
 MYSQL = f"DB_HOST=db | DB_PORT=3306 | {LOGIN}"
 REDIS = "REDIS_HOST=kv | REDIS_PASSWORD=pw"
 REDIS_URL = "REDIS_URL=redis://:pw@kv"
+SPRING = "SPRING_DATASOURCE_URL=jdbc:postgresql://db/shop?user=app&password=pw"
 
 # fmt: off
 # A connection, and further settings. The first of these keeps the password back.
@@ -72,12 +73,28 @@ DOUBTS = [
     (PG, "DB_OPTIONS=ssl=false&sslmode=require"),
     (MYSQL, "DB_OPTIONS=SSL Mode=VerifyFull"),
     (f"{REDIS} | REDIS_SSL=false", "REDIS_URL=rediss://kv:${REDIS_PORT}"),
-    (PG, "DB_OPTIONS=sslmode=require&channel_binding=require"),
     (PG, "DB_OPTIONS=sslmode=disable&require_auth=scram-sha-256"),
     (MYSQL, "DB_OPTIONS=allowPublicKeyRetrieval=false"),
     (REDIS, "REDIS_OPTIONS=scheme=tls"),
     (PG, "DB_SSL=false | DB_SSL_MODE=require"),
     (REDIS, "REDIS_TLS=true | REDIS_TLS_DISABLED=true"),
+    (PG, "DB_SSL_CA=-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE----- | DB_SSL=false"),
+    (PG, "DB_SSL_KEY_BASE64=LS0tLS1CRUdJTg== | DB_SSL=false"),
+    (URL, "DB_SSL_CERT=MIIB/zCC | DB_SSL=false"),
+    ("SESSION_REDIS_HOST=kv | SESSION_REDIS_PASSWORD=pw", "SESSION_REDIS_TLS_SKIP_VERIFY=true"),
+    (REDIS, "REDIS_TLS_INSECURE=true"),
+    (REDIS_URL, "CACHE_SSL_VERIFY=false"),
+    (REDIS, "SENTINEL_TLS=true"),
+    (PG, 'DB_OPTIONS={"ssl":\n  {"mode": 1}}'),
+    # A variant
+    (SPRING, 'SPRING_APPLICATION_JSON={"spring": {"datasource": {"a": {"b": {"ssl": true}}}}}'),
+    (SPRING, 'SPRING_APPLICATION_JSON={"spring.datasource.url": "jdbc:mysql://${H}?ssl=true"}'),
+    (PG, 'NODE_CONFIG={"db": {"ssl": true}} | DB_SSL=false'),
+    (PG, "NODE_CONFIG={db: {ssl: {ca: 'a'}}, /* JSON5 */}"),
+    (PG, "CONFIG={'db': {'ssl': True}}"),
+    (PG, r'CONFIG={"inner": "{\"db\": {\"ssl\": true}}"}'),
+    (REDIS_URL, 'SERVICES=[{"redis": {"socket": {"tls": true}}}]'),
+    (PG, "DB_SSL_MODE=verify-full | DB_SSLMODE=prefer"),
 ]
 # These settings cost no login.
 HARMLESS = [
@@ -98,6 +115,11 @@ HARMLESS = [
     (URL, "FIREBASE_DATABASE_URL=https://shop.example | DB_BACKUP_URL=https://files.example"),
     (URL, "REPORTS_DB_HOST=127.0.0.1 | REPORTS_DB_SSL=true"),
     (URL, "SHOP_ENABLE_DATABASE_SSL=no | SHOP_VERIFY_DATABASE_SSL=yes | DISABLE_PG_SSL=true"),
+    (PG, "DB_SSL=false | DB_SSL_CA=certs/ca.pem | DB_SSL_KEY=none"),
+    (PG, "DB_INSECURE=true"),
+    (PG, 'NODE_CONFIG={"db": {"ssl": false, "port": "${PORT}"}, "smtp": {"tls": true}}'),
+    (PG, 'LOG_FORMAT={"time": %t, "status": %s} | GREETING={{ ssl }}'),
+    (SPRING, 'SPRING_APPLICATION_JSON={"server": {"ssl": {"enabled": true}}}'),
     (REDIS_URL, "REDIS_OPENSSL_VERIFY_MODE=none"),
     (REDIS_URL, "REDIS_TLS_URL=rediss://:pw@kv:6380"),
     (REDIS_URL, "BROKER_URL=amqp://mq | BROKER_USE_SSL=true | DB_SSL=true"),
@@ -132,6 +154,67 @@ def test_no_doubt(connection: str, others: str) -> None:
     expected = [spelled(targets) for targets in both(connection)]
     assert ":pw@" in expected[0]
     assert [spelled(targets) for targets in both(f"{connection} | {others}")] == expected
+
+
+@pytest.mark.parametrize("option", ["#tls=prefer", "#tls=require", "#insecure"])
+def test_a_tls_option_keeps_the_other_demands(option):
+    """It settles only the mode of TLS, as it does beside a URL."""
+    bound = f"{PG} | DB_OPTIONS=channel_binding=require&require_auth=scram-sha-256"
+    assert not logins(bound, "auto#login")
+    (target,) = logins(bound, first(bound, option))
+    assert "#channel-binding" in str(target)
+    assert "#require-auth=scram-sha-256" in str(target)
+    assert not logins(f"{PG} | DB_OPTIONS=gssencmode=require", first(PG, option))
+
+
+BASE = "spring.datasource.url=jdbc:postgresql://db/shop?user=app&password=pw\n"
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "reason"),
+    [
+        (
+            "a.properties",
+            "#---\nspring.datasource.url=jdbc:postgresql://db/a?ssl=true",
+            "document 2",
+        ),
+        (
+            "a.properties",
+            "#---\nspring.datasource.url=jdbc:postgresql://b/a?ssl=true",
+            "document 2",
+        ),
+        ("a.properties", "#---\nspring.datasource.url=${URL}?sslmode=verify-ca", "document 2"),
+        ("a.properties", "#---\n!---\nspring.datasource.hikari.sslmode=require", "document 3"),
+        ("a.properties", "%prod.db.sslmode=verify-full", "the profile %prod"),
+        ("a.properties", "db.ssl=false\n%dev,prod.db.ssl=true", "the profile %dev,prod"),
+        (
+            "a.properties",
+            "#---\nspring.datasource.url=jdbc:h2:mem:test\nserver.ssl.enabled=true",
+            "",
+        ),
+        ("a.properties", "%prod.spring.datasource.url=${URL}\n%prod.redis.ssl=true", ""),
+        ("a.properties", "#---\na=1\n" * 60, "more than 50 profiles"),
+        ("a.yml", "---\nspring: {datasource: {hikari: {sslmode: verify-full}}}", "document 2"),
+        ("a.yml", '"%prod": {db: {ssl: true}}', "the profile %prod"),
+        ("a.yml", f"args: [{'a, ' * 30}-Ddb.ssl=true]", "args may demand"),
+        ("a.yml", "---\nspring: {datasource: {url: 'jdbc:postgresql://other/shop'}}", ""),
+    ],
+)
+def test_the_rest_of_a_file(name, text, reason, tmp_path):
+    """A profile may demand TLS, but other changes cost no login."""
+    start = BASE if name.endswith(".properties") else BASE.replace("=", ": ", 1)
+    (tmp_path / name).write_text(start + text)
+    for others in ((), ("env(spring.datasource.url)",)):
+        (target,) = nodes("A=1", f"auto#login#file={tmp_path / name}", *others)
+        assert target.has_password() == (not reason)
+        assert reason in doubt_in(target)
+
+
+def test_a_named_variable_follows_a_file(tmp_path):
+    """The file's demand has the prefix of the variable."""
+    (tmp_path / "a.json").write_text('{"db": {"sslmode": "verify-full"}}')
+    sent = logins(PG, f"auto#login#file={tmp_path}/a.json", "env(DB_HOST)")
+    assert spelled(sent) == f"{SHOP}#tls=require"
 
 
 def test_an_option_that_needs_the_login() -> None:

@@ -15,11 +15,12 @@ prefix, as in `DB_OPTIONS=sslmode=require`. Then `interpret` sorts them by their
 
 The strictest mode or switch wins. But if one turns TLS off and another turns it on, the gate sends
 no password. If all of them turn it off, the other settings do not count, because many charts always
-set them. Drivers disagree on whether a switch verifies the certificate, so it does unless a check
-turns that off.
+set them. But the content of a certificate or a key is unknown even then: it outranks the switch in
+some applications. Drivers disagree on whether a switch verifies the certificate, so it does unless
+a check turns that off.
 
-Alone, a permission that is on, or Node's `SSL_REJECT_UNAUTHORIZED=false`, is a *hint*. It demands
-nothing, but drivers turn TLS on for it.
+Alone, a permission that is on, or a lax check such as `TLS_SKIP_VERIFY=true`, is a *hint*. It
+demands nothing, but some applications turn TLS on for it.
 
 The patterns are texts, so that `re` compiles them only for an application with such settings.
 """
@@ -76,6 +77,11 @@ _ENDINGS = (
     # SSL_KEY, TLS_CLIENT_KEY_FILE
     (_Ending.KEY, "(ssl|tls)(client)?key(file|path)?"),
 )
+# SSL_CA, SSL_KEY_BASE64, CA_CERT_PEM
+_CONTENT_ENDING = (
+    "((ssl|tls)?(root)?ca(certs?|certificate|bundle)?|(ssl|tls)(root|client)?(cert|certificate|key))"
+    "(base64|b64|content|data|pem|string|value)?"
+)
 _FILES = (_Ending.CA, _Ending.CERT, _Ending.KEY)
 _MODES = {
     **dict.fromkeys(OFF, Tls.OFF),
@@ -102,7 +108,7 @@ _ENDING_FOR_CLIENT = "(use|enable|require)?(ssl|tls)(?!cert|key).*|ca.*"
 # The scheme of a URL is not a parameter.
 _PARAMETER = (
     r"(?<![\w.-])([\w.-]{1,100})"
-    r"""["'\]]* *(?:=|:(?!//)) *["']?(?=([^\s"'&;,}=]{0,500}))"""
+    r"""["'\]]* *(?:=|:(?!//))(?:\s*+(?=\{)| *)["']?(?=([^\s"'&;,}=]{0,500}))"""
 )
 
 
@@ -170,7 +176,10 @@ def interpret(settings: Iterable[TlsSetting], own: Tls = Tls.UNSPECIFIED) -> Sep
     readings = list(map(_read, settings))
     mode = max([own, *(reading.mode for reading in readings)])
     if mode is Tls.OFF and not _names(readings, _Effect.SWITCHES_ON):
-        return SeparateTls(unknown=_names(readings, _Effect.UNKNOWN_MODE), is_off=True)
+        contents = (reading.setting.name for reading in readings if _has_content(reading.setting))
+        return SeparateTls(
+            unknown=(*_names(readings, _Effect.UNKNOWN_MODE), *contents), is_off=True
+        )
     files, odd_files = _files(readings)
     file_names = tuple(setting.name for setting in files.values())
     unknown = (*_names(readings, _Effect.UNKNOWN_MODE, _Effect.UNKNOWN), *odd_files)
@@ -224,11 +233,18 @@ def _read(setting: TlsSetting) -> _Reading:
     return _Reading(setting, ending, effect)
 
 
+def _has_content(setting: TlsSetting) -> bool:
+    """Return True for a certificate or a key itself, in any encoding, instead of its path."""
+    is_for_file = re.fullmatch(_CONTENT_ENDING, setting.ending)
+    is_path = re.fullmatch(r"[/.~$].*|.*\.\w{1,8}", setting.value)
+    return bool(is_for_file and not is_path) and setting.value.lower() not in (*ON, *OFF)
+
+
 def _is_hint(reading: _Reading) -> bool:
     """Return True for a setting that only accepts more certificates, but may turn TLS on."""
     if reading.effect is _Effect.LAX_CHECK:
-        # Other checks do not count, because applications ship with `OPENSSL_VERIFY_MODE=none`.
-        return reading.setting.ending.endswith(("rejectunauthorized", "certreqs"))
+        # Applications ship with `OPENSSL_VERIFY_MODE=none`, and `INSECURE=true` means no TLS.
+        return not re.fullmatch("openssl.*|insecure", reading.setting.ending)
     return reading.effect is _Effect.PERMITS
 
 

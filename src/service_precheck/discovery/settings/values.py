@@ -31,7 +31,7 @@ class Settings:
         self.service_links = len(values) - len(own)
         own += [named] if named else []
         # A variable such as `DB_HOST` replaces an earlier `db.host` from a file.
-        self._names = {_letters(name): name for name in own if _is_setting(name)}
+        self._names = {letters_of(name): name for name in own if _is_setting(name)}
         self.exact = {name: values[name] for name in self._names.values()}
         # `docker run --env-file` keeps the quotes around a value.
         self.values = {name: _unquoted(value.strip()) for name, value in self.exact.items()}
@@ -43,6 +43,11 @@ class Settings:
     def starting_with(self, letters: str) -> list[str]:
         """Return the names that start with these letters in any spelling."""
         return [name for whole, name in self._names.items() if whole.startswith(letters)]
+
+
+def letters_of(name: str) -> str:
+    """Return what all spellings of a name have in common: `dbhost` for `DB_HOST` and `db.host`."""
+    return name.lower().replace("_", "").replace(".", "").replace("-", "")
 
 
 def shown(name: str) -> str:
@@ -63,10 +68,6 @@ def _is_setting(name: str) -> bool:
     # The log shows names, and a key in a file can be a URL or a connection string with a password.
     may_contain_password = "@" in name or "=" in name
     return not may_contain_password and not name.startswith("PRECHECK_")
-
-
-def _letters(name: str) -> str:
-    return name.lower().replace("_", "").replace(".", "").replace("-", "")
 
 
 def _unquoted(value: str) -> str:

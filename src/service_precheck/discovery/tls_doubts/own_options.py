@@ -2,14 +2,15 @@
 
 `tls.py` follows the usual parameters in a setting like `DB_OPTIONS`. But only the readers of URLs
 know all of a driver's, such as `channel_binding=require`. So this module asks them, too. If their
-result demands more than the connection does, the gate sends no password.
+result demands more than the connection does, the gate sends no password. An option for TLS ends
+that doubt, but the other demands, such as channel binding, then still apply.
 """
 
 import re
 from contextlib import suppress
 
 from service_precheck.connections import reader
-from service_precheck.connections.connection import Connection, Remedy, Unknown
+from service_precheck.connections.connection import Connection, Remedy, Unknown, doubt
 from service_precheck.connections.demands import (
     TLS_SCHEMES,
     Demands,
@@ -26,29 +27,52 @@ from service_precheck.discovery.settings import tls
 from service_precheck.discovery.settings.names import Key
 from service_precheck.discovery.settings.prefixes import names_service, prefixes_of
 from service_precheck.discovery.settings.values import shown
+from service_precheck.discovery.settings.words import words_in
 
 # An unsupported setting with one of these remedies concerns only the account. Any other one may
 # hide a demand on the server.
 _OF_ACCOUNT = (Remedy.USER, Remedy.PASSWORD, Remedy.DATABASE, Remedy.PRIMARY)
 
 
-def stricter_parameter(index: ServerIndex, key: Key, server: Server) -> str:
-    """Return a doubt if a partner of the setting `key` has a parameter that it misses, or ""."""
+def with_parameters(index: ServerIndex, key: Key, server: Server) -> Server:
+    """Return a server with a doubt for the parameters that it misses in the partners of `key`."""
     is_string = not server.connections[0].is_inferred
     if is_string and not names_service(prefixes_of(key).shared):
         # Beside `SHOP_DSN`, most settings are about something else.
-        return ""
+        return server
     for partner, _ in tls.with_prefix(index.settings, key):
         is_own = partner.name == key.name
         was_read_as_string = is_string if is_own else bool(index.readable(partner.name))
-        if partner.is_skipped or was_read_as_string:
+        value = index.settings.values[partner.name]
+        if (
+            partner.is_skipped
+            or was_read_as_string
+            or not is_stricter(value, key, server.connections)
+        ):
             continue
-        if _is_stricter(index.settings.values[partner.name], key, server.connections):
-            return f"the gate cannot apply a security setting in {shown(partner.name)}"
-    return ""
+        problem = f"the gate cannot apply a security setting in {shown(partner.name)}"
+        connections = [_beyond_tls(own, value, problem) for own in server.connections]
+        server = server._replace(connections=connections, tls_doubt=server.tls_doubt or problem)
+    return server
 
 
-def _is_stricter(value: str, key: Key, connections: list[Connection]) -> bool:
+def _beyond_tls(own: Connection, value: str, problem: str) -> Connection:
+    """Return a connection with those demands in a value that a user's `#tls=` does not replace."""
+    in_url = as_url(own.scheme, value)
+    demands = own.demands._replace(
+        tls_1_3=own.demands.tls_1_3 or in_url.demands.tls_1_3,
+        channel_binding=own.demands.channel_binding or in_url.demands.channel_binding,
+        login_methods=own.demands.login_methods or in_url.demands.login_methods,
+        key_retrieval=own.demands.key_retrieval and in_url.demands.key_retrieval,
+    )
+    others = (pair for pair in tls.parameters_in(value) if not tls.is_about_tls(words_in(pair[0])))
+    unsupported = as_url(own.scheme, "&".join(map("=".join, others))).unsupported
+    doubts = (doubt(problem),) if any(setting.unless is None for setting in unsupported) else ()
+    return own._replace(demands=demands, unsupported=own.unsupported + doubts)
+
+
+def is_stricter(value: str, key: Key, connections: list[Connection]) -> bool:
+    """Return True if a text with parameters, or a URL, may demand more than the connections."""
     if is_tls_url(value, key) and connections[0].demands.tls < Tls.ENCRYPTED:
         return True
     pairs = [(own.demands, all_demands(as_url(own.scheme, value))) for own in connections]

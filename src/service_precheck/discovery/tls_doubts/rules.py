@@ -1,7 +1,7 @@
 """Decide whether the application may protect a password better than a connection would.
 
 We do not know which of its settings an application uses, and we cannot learn all its words for TLS.
-So a server gets a `tls_doubt`, and then no password, in three cases:
+So a server gets a `tls_doubt`, and then no password, in four cases:
 
 1. **One of its own partners may demand more.** It has a parameter that would do so in a URL (see
    `own_options.py`), or it is a hint such as `DB_SSL_REJECT_UNAUTHORIZED=false` (see `tls.py`).
@@ -11,6 +11,8 @@ So a server gets a `tls_doubt`, and then no password, in three cases:
    and the connection neither meets that nor turns TLS off. A setting with the prefix of another
    server belongs to that server. But `REDIS_CACHE_HOST` may inherit `REDIS_SSL`, so a shorter form
    of our own prefix still counts.
+4. **A variant of the settings may demand more,** such as those for a profile (see `variants.py`).
+   With it, the connection would have higher demands, or one of these doubts.
 
 Cases 2 and 3 do not apply to `env(NAME)` with a string that names its own mode of TLS, because the
 user has chosen that string.
@@ -22,7 +24,9 @@ application down. Only the user's own TLS option can end it; see `with_tls_doubt
 import re
 
 from service_precheck.connections.demands import Tls
+from service_precheck.core.errors import UsageError
 from service_precheck.discovery.logins.connection import Server
+from service_precheck.discovery.servers.addresses import Skip
 from service_precheck.discovery.servers.search import is_loopback
 from service_precheck.discovery.settings import tls
 from service_precheck.discovery.settings.names import Key, key_named
@@ -30,12 +34,14 @@ from service_precheck.discovery.settings.prefixes import prefixes_of
 from service_precheck.discovery.settings.values import shown
 from service_precheck.discovery.settings.words import CATEGORIES, product_named
 
-from .own_options import all_demands
+from .own_options import all_demands, is_stricter
 from .same_server import Mention, Mentions, first_label
 from .stray_settings import TlsDemand
+from .variants import Variant
 
 # Comparing more settings with one connection would take too long. More are a doubt, too.
 MAX_COMPARED_SETTINGS = 100
+MAX_VARIANTS = 50
 
 
 def server_with_doubt(mentions: Mentions, key: Key, *, is_named: bool = False) -> Server:
@@ -43,6 +49,49 @@ def server_with_doubt(mentions: Mentions, key: Key, *, is_named: bool = False) -
 
     `is_named` is True if the user has chosen the setting, with `env(NAME)`.
     """
+    server = _without_variants(mentions, key, is_named=is_named)
+    if server.tls_doubt:
+        return server
+    if len(mentions.variants) > MAX_VARIANTS:
+        problem = f"the settings have more than {MAX_VARIANTS} profiles or JSON values"
+        return server._replace(tls_doubt=problem)
+    for variant in mentions.variants:
+        if _may_demand_more(mentions, variant, key, server, is_named=is_named):
+            return server._replace(tls_doubt=_may_demand(variant.name, key))
+    return server
+
+
+def _may_demand_more(
+    mentions: Mentions, variant: Variant, key: Key, server: Server, *, is_named: bool
+) -> bool:
+    """Return True for case 4."""
+    # Another profile may name another host, but would still send it the same password.
+    addresses = variant.spellings_of(key.name)
+    if not variant.is_readable or any(
+        is_stricter(text, key, server.connections) for text in addresses
+    ):
+        return True
+    varied = mentions.with_variant(variant)
+    try:
+        other = _without_variants(varied, key, is_named=is_named)
+    except (Skip, UsageError):
+        return True
+    own = mentions.of_server(server)
+    is_same = _security_of(other) == _security_of(server)
+    changed = () if is_same else varied.of_server(other)
+    return bool(other.tls_doubt) or any(_demands_more(mention, own) for mention in changed)
+
+
+def _security_of(server: Server) -> list[object]:
+    return [(connection.demands, connection.unsupported) for connection in server.connections]
+
+
+def _may_demand(stricter: str, key: Key) -> str:
+    return f"{stricter} may demand more security from this server than {shown(key.name)} does"
+
+
+def _without_variants(mentions: Mentions, key: Key, *, is_named: bool) -> Server:
+    """Return a server with the doubt for the first three cases."""
     server = mentions.server_in(key)
     if server.tls_doubt or (is_named and server.own_mode is not Tls.UNSPECIFIED):
         return server
@@ -60,8 +109,7 @@ def _stricter_setting(mentions: Mentions, key: Key, own: list[Mention]) -> str:
     for name in names:
         for other in mentions.in_setting(name):
             if any(map(other.has_same_server, same_login)) and _demands_more(other, own):
-                stricter, weaker = shown(name), shown(key.name)
-                return f"{stricter} may demand more security from this server than {weaker} does"
+                return _may_demand(shown(name), key)
     return ""
 
 

@@ -28,8 +28,9 @@ from service_precheck.discovery.settings.prefixes import Prefix, prefixes_of
 from service_precheck.discovery.settings.values import shown
 from service_precheck.net.addresses import is_address, one_spelling
 
-from .own_options import as_url, stricter_parameter
+from .own_options import as_url, with_parameters
 from .stray_settings import TlsDemand, tls_demands_in
+from .variants import Variant, applied, variants_in
 
 
 class Mention(NamedTuple):
@@ -59,14 +60,15 @@ class Mentions:
     def __init__(self, index: ServerIndex, environment: Mapping[str, str]) -> None:
         self.index = index
         self._values = index.settings.values
-        self._environment = environment
+        self.environment = environment
         self._servers: dict[Key, Server] = {}
+        self._with_variants: dict[Variant, Mentions] = {}
 
     def server_in(self, key: Key) -> Server:
         """Return a server with the doubt from its own partners. Raises UsageError and Skip."""
         if key not in self._servers:
-            server = server_in(self.index, key, self._environment)
-            tls_doubt = stricter_parameter(self.index, key, server) or self._hint(key, server)
+            server = with_parameters(self.index, key, server_in(self.index, key, self.environment))
+            tls_doubt = server.tls_doubt or self._hint(key, server)
             self._servers[key] = server._replace(tls_doubt=tls_doubt)
         return self._servers[key]
 
@@ -109,6 +111,19 @@ class Mentions:
             if hints := tls.interpret(found, connection.demands.tls).hints:
                 return f"{shown(hints[0])} may turn TLS on for this server"
         return ""
+
+    @cached_property
+    def variants(self) -> list[Variant]:
+        """The further settings that the application may apply."""
+        return list(variants_in(self.index.settings))
+
+    def with_variant(self, variant: Variant) -> "Mentions":
+        """Return the connections of an application that applies a variant."""
+        if variant not in self._with_variants:
+            settings = applied(variant, self.index)
+            environment = {**self.environment, **variant.values}
+            self._with_variants[variant] = Mentions(ServerIndex(settings), environment)
+        return self._with_variants[variant]
 
     @cached_property
     def tls_demands(self) -> list[TlsDemand]:

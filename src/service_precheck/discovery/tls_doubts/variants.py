@@ -1,0 +1,84 @@
+"""Find the text that may change an application's settings, although it names no servers.
+
+| a variant | example |
+|---|---|
+| a later document of a file | `---` in YAML, `#---` in properties |
+| the keys for one profile | `%prod.db.sslmode` |
+| JSON in a setting | `SPRING_APPLICATION_JSON`, `NODE_CONFIG` |
+| a variable that another spelling hides | `DB_SSL_MODE` beside `DB_SSLMODE` |
+
+The gate cannot know whether the application applies a variant. So `rules.py` judges a connection
+once more with each of them.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+
+from service_precheck.discovery.servers.index import ServerIndex
+from service_precheck.discovery.settings.names import Meaning, key_named
+from service_precheck.discovery.settings.values import Settings, letters_of, shown
+
+# JSON that has keys. Templates such as `{{ name }}` have a brace, too.
+_JSON_START = r"""[\s\[]*\{\s*(["']|\w+\s*:|/[/*])"""
+
+
+class Variant:
+    """Further settings, and their description. Without `is_readable`, they may demand anything."""
+
+    def __init__(self, name: str, values: Mapping[str, str], *, is_readable: bool = True) -> None:
+        self.name = shown(name)
+        self.values = values
+        self.is_readable = is_readable
+
+    def spellings_of(self, name: str) -> list[str]:
+        """Return the values with which the variant replaces a setting."""
+        letters = letters_of(name)
+        return [value for other, value in self.values.items() if letters_of(other) == letters]
+
+
+def variants_in(settings: Settings) -> Iterator[Variant]:
+    """Yield the variants in the module's table."""
+    yield from _in_json(settings.values)
+    for name, values in settings.files.variants.items():
+        yield Variant(name, values)
+        yield from _in_json(values)
+    for name, value in settings.variables.items():
+        others = settings.named([letters_of(name)])
+        if others and settings.exact[others[0]] != value and not key_named(name).is_skipped:
+            yield Variant(name, {name: value})
+
+
+def applied(variant: Variant, index: ServerIndex) -> Settings:
+    """Return the settings with those of a variant, but with the same servers at the same ports."""
+    values = dict(index.settings.exact)
+    for name, value in variant.values.items():
+        replaced = index.settings.named([letters_of(name)])
+        if any(key_named(other).is_address or index.readable(other) for other in replaced):
+            # The rules then compare both addresses.
+            values[f"{name} again"] = value
+        elif key_named(name).meaning is not Meaning.PORT:
+            values[name] = value
+    return Settings(values)
+
+
+def _in_json(values: Mapping[str, str]) -> Iterator[Variant]:
+    for name, value in values.items():
+        if "{" in value and re.match(_JSON_START, value):
+            yield from _of_json(name, value)
+
+
+def _of_json(name: str, text: str) -> Iterator[Variant]:
+    from service_precheck.discovery.files import flattened  # noqa: PLC0415 few settings have JSON
+    from service_precheck.formats import jsonc  # noqa: PLC0415
+    from service_precheck.formats.text import InvalidText  # noqa: PLC0415
+
+    try:
+        values = flattened(jsonc.read(text))
+    except (InvalidText, RecursionError):
+        # Formats for logs look like JSON, too.
+        if re.search("(?i)ssl|tls", text):
+            yield Variant(name, {}, is_readable=False)
+        return
+    # These keys are whole names. The other rules see them as parameters of their setting.
+    yield Variant(name, values)
+    yield from _in_json({f"{name}.{key}": value for key, value in values.items()})
