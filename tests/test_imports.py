@@ -15,7 +15,11 @@ pytestmark = pytest.mark.slow
 HEAVY_MODULES = {
     "asyncio",
     "cryptography",
+    "dotenv",
     "h2",
+    "javaproperties",
+    "json5",
+    "webencodings",
     "hashlib",
     "importlib.metadata",
     "jinja2",
@@ -71,6 +75,17 @@ def test_auto_with_postgresql_and_redis(authority: Authority) -> None:
     assert not modules & {"dataclasses", "pathlib"}
     unused = ("alembic", "check", "folders", "tables")
     assert not modules & {f"service_precheck.migrations.{name}" for name in unused}
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "libraries"),
+    [(".env", "A=1", {"dotenv"}), ("a.json", "{}", set()), ("a.ini", "[a]", set())],
+)
+def test_a_file(name, text, libraries, tmp_path):
+    """A file of settings loads only the library for its own format."""
+    (tmp_path / name).write_text(text)
+    modules = loaded(f"auto#file={tmp_path / name}")
+    assert modules & HEAVY_MODULES - {"hashlib"} == {"webencodings", *libraries}
 
 
 def test_a_port_compiles_no_annotations() -> None:

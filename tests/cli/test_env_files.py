@@ -109,3 +109,13 @@ def test_the_advice(subcommand, target):
     assert "add --env-file .env" in output()
     assert "unasked" not in output()
     assert "--env-file" not in output(f"--env-file={os.devnull}")
+
+
+@pytest.mark.parametrize("saved", [way for way in SAVED if way != "empty lines"])
+def test_the_other_files_of_a_command(saved):
+    """A list of targets and a password may come from the same editor."""
+    with Server(answer(b"\r\n", b"-NOAUTH Authentication required.\r\n")) as server:
+        Path("targets").write_bytes(SAVED[saved](f"redis://{server.address}#password-file=pw\n"))
+        Path("pw").write_bytes(SAVED[saved]("tülip\n"))
+        call("check", "--from=targets")
+        assert "$6\r\ntülip\r\n".encode() in server.connections[-1].received

@@ -16,6 +16,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from harness.attempts import Ask
+from harness.editors import SAVED
 from harness.tls import Authority
 from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import locate
@@ -505,3 +506,10 @@ def test_any_kubeconfig_gives_access_or_a_verdict(tmp_path: Path, text: str | by
         with locate.locate(attempt, str(path)) as access:
             access.token(None)
     assert not in_memory()
+
+
+@pytest.mark.parametrize("saved", SAVED)
+def test_the_ways_to_save_a_file(saved, tmp_path, ask):
+    """The gate reads the name of the context in each."""
+    (tmp_path / "config").write_bytes(SAVED[saved]("kind: Config\ncurrent-context: büro\n"))
+    assert "there is no context 'büro'" in ask(f"kube://cm/a#kubeconfig={tmp_path}/config").seen

@@ -118,3 +118,18 @@ def test_graph(tmp_path: Path) -> None:
     assert "waits for db:3306" in output
     assert "waits for kv:6379" in output
     assert "hunter2" not in output
+
+
+@pytest.mark.parametrize(
+    ("arguments", "expected"),
+    [
+        (["env(URL)"], ["error target"]),
+        (["--env-file=/etc/shop/.env", "env(URL)"], []),
+        (["--env-file=/etc/shop/.env", "auto#required"], []),
+        (["auto#file=/etc/shop/.env", "env(URL)#table=orders"], []),
+    ],
+)
+def test_variables_from_a_file(arguments, expected):
+    """The file may set any variable, and `lint` does not look for it on this machine."""
+    gate = {"name": "gate", "image": "service-precheck", "args": arguments}
+    assert verdicts(with_pod(workload("web"), initContainers=[gate])) == expected

@@ -189,7 +189,7 @@ def test_unusable_secrets(
     monkeypatch.setenv("BYTES", os.fsdecode(b"\xff\xfe"))
     (tmp_path / "empty").write_text("\n")
     (tmp_path / "lines").write_text("a\r\nX-Injected: b")
-    (tmp_path / "bytes").write_bytes(b"\xff\xfe")
+    (tmp_path / "bytes").write_bytes(b"\xff\xff")
     (tmp_path / "long").write_bytes(b"x" * 70_000)
     os.mkfifo(tmp_path / "pipe")
     for options, words in (

@@ -8,7 +8,10 @@ import pytest
 import yaml
 
 from harness.builders import service, shell, with_pod, workload
+from harness.editors import SAVED
+from harness.process import call
 from service_precheck.cli import lint
+from service_precheck.formats.text import decoded
 from service_precheck.stack.inputs.documents import load
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.containers.resolved import MAX_VARIABLE_LENGTH, as_started
@@ -141,3 +144,27 @@ def test_a_script_that_is_too_complex(capsys: pytest.CaptureFixture[str]) -> Non
     write({"a.yaml": with_pod(workload("a"), initContainers=[shell("a | " * 400 + "a")])})
     lint.run(["."], {})
     assert "skipped parts of the scripts of deployment/a" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("text", "lines"),
+    [
+        ('{"kind": "A"}\n{"kind": "B"}\n', [1, 2]),
+        ('\n{\n  "kind": "A"\n}\n\n{\n  "kind": "B"\n}\n', [2, 6]),
+        ('{"kind": "A"}{"kind": "List", "items": [{"kind": "B"}]}', [1, 2]),
+        ('{"kind": "A"}\n---\n{kind: B}', [1, 3]),
+        ("kind: A\n---\n\ufeffkind: B\n", [1, 3]),
+    ],
+)
+def test_joined_files(text, lines):
+    """`jq` prints objects in a row, and `cat` leaves a byte order mark inside a text."""
+    found = list(load(decoded(text.encode())))
+    assert [manifest["kind"] for manifest, _ in found] == ["A", "B"]
+    assert [line for _, line in found] == lines
+
+
+@pytest.mark.parametrize("saved", SAVED)
+def test_the_ways_to_save_a_manifest(saved, tmp_path):
+    """Each gives the same object, also in a folder."""
+    (tmp_path / "a.yaml").write_bytes(SAVED[saved](yaml.safe_dump(workload("web"))))
+    assert "web" in call("graph", str(tmp_path)).stdout
