@@ -67,6 +67,7 @@ nav:
   - Reference:
       - reference/targets.md
       - reference/logins.md
+      - reference/files.md
       - reference/annotation.md
       - reference/migrations.md
       - reference/commands.md

@@ -1,0 +1,42 @@
+"""The table of limits has the figures of the code."""
+
+import re
+from importlib import import_module
+from pathlib import Path
+
+# The constants behind each row
+ROWS = (
+    "system.files.MAX_SETTINGS_BYTES",
+    "discovery.files.MAX_VALUES",
+    "formats.dotenv.MAX_INSERTED_LENGTH",
+    "formats.yaml.MAX_DEPTH",
+    "formats.yaml.FREE_LENGTH formats.yaml.MAX_GROWTH",
+    "cli.sources.MAX_FILE_BYTES",
+    "reading.MAX_TARGETS",
+    """targets.target.MAX_TARGET_LENGTH targets.syntax.reader.MAX_REFERENCES
+    targets.syntax.reader.MAX_DEPTH targets.building.connections.MAX_HOSTS""",
+    "migrations.listing.MAX_ENTRIES migrations.listing.MAX_DEPTH migrations.listing.MAX_FILE_BYTES",
+    "system.files.MAX_SECRET_BYTES",
+    "kubernetes.kubeconfig_fields.MAX_FILE_BYTES",
+    "discovery.servers.index.MAX_VALUE_LENGTH",
+    "discovery.servers.addresses.MAX_ALTERNATIVES",
+    "discovery.servers.search.MAX_TARGETS",
+    "discovery.tls_doubts.rules.MAX_COMPARED_SETTINGS",
+    "discovery.tls_doubts.rules.MAX_VARIANTS",
+)
+UNITS = {"": 1, " KiB": 1 << 10, " MiB": 1 << 20}
+
+
+def constant(path):
+    module, _, name = path.rpartition(".")
+    return getattr(import_module(f"service_precheck.{module}"), name)
+
+
+def test_the_limits():
+    """Each figure is that of its constant."""
+    page = (Path(__file__).parents[2] / "docs/reference/files.md").read_text()
+    rows = page.partition("## Limits\n\n")[2].splitlines()[2:]
+    for row, paths in zip(rows, ROWS, strict=True):
+        figures = re.findall(r"(\d[\d,]*)( [KM]iB)?", row.split("|")[2])
+        written = [int(digits.replace(",", "")) * UNITS[unit] for digits, unit in figures]
+        assert written == list(map(constant, paths.split())), row
