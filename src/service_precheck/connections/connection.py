@@ -131,6 +131,8 @@ class Connection(NamedTuple):
     primary_name: str = ""
     sentinel_user: str = ""
     sentinel_password: Password = NO_PASSWORD
+    # AMQP: the parts of a path whose vhost depends on the driver. Together, they are `database`.
+    segments: tuple[str, ...] = ()
     # Elasticsearch
     prefix: str = ""
 

@@ -12,6 +12,7 @@ class Parts(NamedTuple):
 
     hosts: each as it is written, with or without a port.
     database: the path of a URL, without the slash before it.
+    segments: the parts of this path between its slashes. An encoded slash does not end one.
     parameters: the names and values in their order. A name may be repeated.
     mode: the word between the scheme and the hosts, as in `jdbc:mysql:replication://`.
     problems: the errors that leave no doubt about the hosts.
@@ -22,6 +23,7 @@ class Parts(NamedTuple):
     user: str = ""
     password: Password = NO_PASSWORD
     database: str = ""
+    segments: tuple[str, ...] = ()
     parameters: tuple[tuple[str, str], ...] = ()
     mode: str = ""
     problems: tuple[InvalidInput, ...] = ()

@@ -54,6 +54,7 @@ def split(text: Text, kind: Kind) -> Parts:
         user=user.joined(decode),
         password=Password(password.joined(decode)),
         database=url.path[1:].joined(decode),
+        segments=tuple(segment.joined(decode) for segment in url.path[1:].split("/")),
         parameters=parameters(query, decode),
         mode=mode,
         problems=credentials.problems(url.userinfo.outline, kind) + query_problems(query, kind),
