@@ -44,7 +44,7 @@ def error_of(text: str) -> str:
         (f"{MONGO}?tls=true&tlsInsecure=true", f"{MONGO}#insecure"),
         (f"{MONGO}?tls=true&tlsInsecure=false", f"{MONGO}#tls"),
         (f"{MONGO}?authMechanism=GSSAPI&authMechanismProperties=A:b", f"{MONGO}#mechanism=GSSAPI"),
-        ("amqp://app:pw@mq/a/b", "amqp://app:***@mq:5672/a%2Fb"),
+        ("amqp://app:pw@mq/a/b", "amqp://app:***@mq:5672/a/b"),
         ("amqp://guest@mq//;", "amqp://guest:***@mq:5672/"),
         ("amqp://one;amqp://two", "any(amqp://one:5672/, amqp://two:5672/)"),
         ("amqp://a:p,)@b//;redis://c/1;", "any(amqp://a:***@b:5672/, redis://c:6379/1)"),

@@ -1,10 +1,12 @@
-"""The URLs of Celery become targets that require the same."""
+"""The URLs of Celery, Symfony and pika become targets that require the same."""
 
 from __future__ import annotations
 
 import pytest
 
+from harness.attempts import built
 from service_precheck.core.errors import UsageError
+from service_precheck.protocols.amqp.options import possible_vhosts
 from service_precheck.reading import parse
 
 
@@ -36,3 +38,37 @@ def test_errors(url: str, expected_text: str) -> None:
     """The default login hides no error, and applies only to Celery's schemes."""
     with pytest.raises(UsageError, match=expected_text):
         parse(url)
+
+
+@pytest.mark.parametrize("text", ["auto#login", "env(MESSENGER_TRANSPORT_DSN)", "{}"])
+@pytest.mark.parametrize(
+    ("path", "vhosts"),
+    [
+        ("/%2f/messages", ["//messages", "/"]),
+        ("/shop/", ["shop/", "shop"]),
+        ("//shop", ["/shop", "shop"]),
+        ("/shop%2Feu/messages", ["shop/eu/messages", "shop/eu"]),
+        ("/shop%2Feu", ["shop/eu"]),
+        ("//", ["/"]),
+        ("/%2f/messages?vhost=shop", ["shop"]),
+    ],
+)
+def test_the_vhosts_that_a_path_may_mean(text: str, path: str, vhosts: list[str]) -> None:
+    """Only a slash that is not encoded ends the vhost for Symfony and pika."""
+    url = f"amqp://app:tulip7@mq{path}"
+    assert possible_vhosts(built(text.format(url), {"MESSENGER_TRANSPORT_DSN": url})) == vhosts
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["amqp://mq/a/b#database=shop/eu", "amqp://mq/env(RABBITMQ_VHOST)", "env(RABBITMQ_HOST)"],
+)
+def test_a_separate_vhost_is_whole(text: str) -> None:
+    """An option or a variable contains only the vhost, so no driver would cut it."""
+    variables = {
+        "RABBITMQ_HOST": "mq",
+        "RABBITMQ_USER": "app",
+        "RABBITMQ_PASSWORD": "tulip7",
+        "RABBITMQ_VHOST": "shop/eu",
+    }
+    assert possible_vhosts(built(text, variables)) == ["shop/eu"]

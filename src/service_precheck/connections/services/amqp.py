@@ -2,6 +2,9 @@
 
 See "URI Query Parameters" in RabbitMQ's documentation, and "URLs" under "Connections and
 transports" in kombu's. aio-pika calls the CA file `cafile`.
+
+Drivers disagree about a path with several parts, such as `/%2f/messages`. For kombu, the whole path
+is the vhost. Symfony and pika take only its first part, and Symfony also has `?vhost=`.
 """
 
 from collections.abc import Mapping
@@ -32,6 +35,8 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     demands = _take_demands(given) if parts.kind.scheme == "amqps" else Demands()
     # Celery's documentation has `amqp://guest@localhost//`.
     has_defaults = is_kombu or parts.user == "guest"
+    vhost = given.take("vhost") or parts.database
+    is_ambiguous = len(parts.segments) > 1 and vhost == parts.database != "/" and not is_kombu
     connection = Connection(
         parts.kind.scheme,
         (LOCALHOST,) if is_kombu and not hosts else hosts,
@@ -41,7 +46,8 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         default_user="guest" if has_defaults else "",
         default_password=Password("guest") if has_defaults else NO_PASSWORD,
         demands=demands,
-        database="" if parts.database == "/" else parts.database,
+        database="" if vhost == "/" else vhost,
+        segments=parts.segments if is_ambiguous else (),
         query=urlencode([("auth_mechanism", name) for name in mechanisms if name]),
     )
     return given.finish(connection, _HARMLESS)

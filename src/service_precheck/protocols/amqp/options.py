@@ -2,12 +2,14 @@
 
 from collections.abc import Iterator
 
+from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.option import Option
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import DATABASE
 from service_precheck.targets.options.security import MECHANISM
+from service_precheck.targets.spelling import quoted
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import FLAG, TEXT, choice
 
@@ -42,6 +44,21 @@ NEED_LOGIN = (QUEUE, EXCHANGE, ALARMS)
 def vhost(target: Target) -> str:
     """Return the target's vhost. Like RabbitMQ's clients, take the path without its first slash."""
     return percent_decoded(target.path[1:]) or "/"
+
+
+def possible_vhosts(target: Target) -> list[str]:
+    """Return the target's vhost, and then the first part of its path, which some drivers take."""
+    first = percent_decoded(target.path.strip("/").partition("/")[0])
+    return [vhost(target)] if first in ("", vhost(target)) else [vhost(target), first]
+
+
+def follow(target: Target, connection: Connection) -> Target:
+    """Return the target with the unencoded slashes of its URL, unless an option names the vhost."""
+    if not connection.segments or "/".join(connection.segments) != connection.database:
+        return target
+    return target.replace(
+        path="".join(f"/{quoted(part, b'/?@ $')}" for part in connection.segments)
+    )
 
 
 def is_external(target: Target) -> bool:

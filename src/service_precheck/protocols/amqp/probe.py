@@ -8,6 +8,10 @@ Without credentials, the probe reads Connection.Start and disconnects. With cred
 opens the vhost, sends a passive Declare for each queue and exchange, and ends the connection with
 Connection.Close.
 
+**Vhosts.** If the path has several parts, and the broker has no vhost with this whole name, the
+probe connects again for the first part. The broker logs each missing vhost as an error, so the next
+attempt starts with the one that exists.
+
 **Alarms.** When memory or disk space runs low, RabbitMQ stops reading from publishers, and reports
 the alarm only to them. So the probe starts to publish a message just before it closes the
 connection. It never sends the content of that message, so nothing is published. If there is an
@@ -48,9 +52,10 @@ from .options import (
     QUEUE,
     TLS_ONLY,
     check,
+    follow,
     is_external,
     notes,
-    vhost,
+    possible_vhosts,
 )
 
 CONNECTION_CLOSE = messages.method(
@@ -64,17 +69,31 @@ CLOSE_TIMEOUT_SECONDS = 0.2
 LINGER_SECONDS = 0.002
 
 
+class _LastTry:
+    """The vhost that the probe has tried last."""
+
+    vhost = ""
+
+
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the broker accepts the login and has the vhost, queues and exchanges."""
     try_tls_files(target, attempt)
     password = credentials.password(target)
     if isinstance(attempt.kept, Stream):
         _wait_for_alarm(attempt.kept, attempt)
-    try:
-        with connect(target, attempt) as connection:
-            return _check(target, Client(connection), password)
-    except ServerError as error:
-        raise explain(error, target.login_user) from error
+    last_try, missing = attempt.state(_LastTry), []
+    for vhost in sorted(possible_vhosts(target), key=lambda name: name != last_try.vhost):
+        last_try.vhost = vhost
+        try:
+            with connect(target, attempt) as connection:
+                return _check(target, Client(connection), password, vhost)
+        except ServerError as error:
+            failure = explain(error, target.login_user)
+            if failure.verdict.cause is not Cause.MISSING_OBJECT:
+                raise failure from error
+            missing.append(failure.verdict)
+    last_try.vhost = ""
+    raise NotReady(missing[0].replace(seen="; ".join(sorted({found.seen for found in missing}))))
 
 
 def _wait_for_alarm(connection: Stream, attempt: Attempt) -> None:
@@ -90,7 +109,7 @@ def _wait_for_alarm(connection: Stream, attempt: Attempt) -> None:
                 raise connection.keep(connection.obstacle or error) from error
 
 
-def _check(target: Target, client: Client, password: str) -> Verdict:
+def _check(target: Target, client: Client, password: str, vhost: str) -> Verdict:
     name, port, user = target.scheme.name, target.scheme.port, target.login_user
     hint = f"check the port: {name}:// usually uses {port}; if it is right, the broker may be stuck"
     with amending(Cause.NO_REPLY, when=target.port != port, hint=hint):
@@ -106,10 +125,10 @@ def _check(target: Target, client: Client, password: str) -> Verdict:
         return requires_login(
             f"{client.peer} ({broker.name}) answers and requires authentication ({NO_LOGIN})"
         )
-    client.send(messages.method(0, messages.OPEN, messages.short(vhost(target)), bytes(2)))
+    client.send(messages.method(0, messages.OPEN, messages.short(vhost), bytes(2)))
     client.expect(messages.OPEN_OK)
     user = user or "the certificate's user"
-    opened = f"{client.peer} ({broker.name}) opens vhost {vhost(target)} for {user}"
+    opened = f"{client.peer} ({broker.name}) opens vhost {vhost} for {user}"
     proofs = [opened]
     try:
         for kind in (QUEUE, EXCHANGE):
@@ -219,6 +238,7 @@ _AMQP = Scheme(
     query=QUERY,
     port=default_port("amqp"),
     check=check,
+    follow=follow,
     notes=notes,
     common_name=True,
     databases=True,

@@ -11,16 +11,19 @@ import logging
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
+import kombu
 import pika
 import pika.exceptions
 import pytest
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with, built, verdict_on
 from harness.facts import check_version
 from harness.opening import opened
 from harness.process import Gate, run
 from harness.protocols.amqp.server import RabbitMQ
 from harness.tls import Authority
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.system import clock
 
 pytestmark = pytest.mark.xdist_group("amqp")
 
@@ -95,6 +98,35 @@ def test_ready(rabbit: RabbitMQ, rest: str, words: str, ask: Ask) -> None:
     assert verdict.ready, verdict.seen
     assert verdict.seen.startswith(f"{rabbit.place} ({rabbit.version}) opens vhost")
     assert words in verdict.seen
+
+
+@pytest.mark.parametrize("text", ["auto#login", "env(AMQP_URL)#exchange=amq.topic", "{}"])
+@pytest.mark.parametrize("path", ["/%2f/messages", "/orders%2Feu/", "/closed/", "/absent/messages"])
+def test_the_first_part_of_the_path(rabbit: RabbitMQ, text: str, path: str) -> None:
+    """The gate opens the same vhost as pika, which ignores the rest of the path."""
+    url = target(rabbit, path)
+    verdict = ask_with(text.format(url), AMQP_URL=url)
+    vhost = pika.URLParameters(url).virtual_host
+    assert verdict.ready == (try_driver("app", "s3cret", vhost, "", "", rabbit.port) == 0)
+    assert f" {vhost} " in verdict.seen.replace("'", "")
+
+
+def test_the_whole_path(rabbit: RabbitMQ, ask: Ask) -> None:
+    """For kombu, a slash is a part of the vhost's name."""
+    url = target(rabbit, "/orders/eu")
+    with kombu.Connection(url) as connection:
+        assert connection.connect().virtual_host == "orders/eu"
+    assert "opens vhost orders/eu for app" in ask(url).seen
+
+
+def test_a_missing_vhost_is_tried_once(rabbit: RabbitMQ) -> None:
+    """Otherwise, a monitor would fill the broker's log with errors."""
+    leaf = built(target(rabbit, "/%2f/once"), {})
+    first, second = (Attempt(clock.monotonic() + 30, Shared()) for _ in range(2))
+    second.states = first.states
+    assert verdict_on(leaf, first).ready
+    assert verdict_on(leaf, second).ready
+    assert [len(first.accepted), len(second.accepted)] == [2, 1]
 
 
 def try_driver(user: str, password: str, vhost: str, queue: str, exchange: str, port: int) -> int:
