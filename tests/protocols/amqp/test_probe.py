@@ -359,3 +359,17 @@ def test_missing_password_file(ask: Ask) -> None:
         verdict = ask(f"amqp://app@{server.address}#password-file=/nowhere/secret")
     assert verdict.cause == "local"
     assert not server.connections
+
+
+@pytest.mark.parametrize("kind", ["queue", "exchange"])
+def test_a_missing_permission(kind: str, ask: Ask) -> None:
+    """Since 4.2.6, RabbitMQ refuses to look up a name for a user without any permission for it."""
+    text = f"ACCESS_REFUSED - configure access to {kind} 'new' in vhost '/' refused for user 'app'"
+    refusal = messages.method(
+        1, messages.CHANNEL_CLOSE, messages.number(403, 2), messages.short(text), bytes(4)
+    )
+    replies = (start(), TUNE, OPEN_OK, CHANNEL_OPEN_OK, refusal, CLOSE_OK)
+    with Server(replies_with(*replies)) as server:
+        verdict = ask(f"amqp://app:tulip7@{server.address}#{kind}=new")
+    assert verdict.cause == "forbidden"
+    assert "read, write or configure" in verdict.hint

@@ -37,6 +37,12 @@ _DOWN = (
     "has crashed",
     "failed to perform",
 )
+# RabbitMQ checks permissions for a passive Declare since 4.2.6. Since 4.2.7 and 4.3.1, any of the
+# three is enough.
+_PERMISSION = (
+    "give the user the permission read, write or configure for this name, with "
+    "`rabbitmqctl set_permissions`; RabbitMQ 4.2.6 and 4.3.0 accept only configure"
+)
 
 
 def explain(error: ServerError, user: str = "") -> NotReady:
@@ -66,4 +72,5 @@ def explain_channel(error: ServerError) -> NotReady:
     cause = _CHANNEL.get(error.code, Cause.PROTOCOL)
     if error.code == 404 and any(words in error.text for words in _DOWN):
         cause = Cause.NOT_READY
-    return blocked(cause, f"{error.peer} returned {error}")
+    hint = _PERMISSION if cause == Cause.FORBIDDEN else ""
+    return blocked(cause, f"{error.peer} returned {error}", hint)

@@ -190,7 +190,7 @@ def test_same_as_driver(
 
 
 def test_permissions(rabbit: RabbitMQ, ask: Ask) -> None:
-    """The probe works for a user without permissions to configure, write or read."""
+    """Before RabbitMQ 4.2.6, the probe needs no permission to configure, write or read."""
     rabbit.user("watcher", "other-one", rights=NOTHING)
     rest = "#queue=new#exchange=events#alarms"
     verdict = ask(target(rabbit, rest, "watcher:other-one@"))
