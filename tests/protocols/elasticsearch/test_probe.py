@@ -477,3 +477,11 @@ def test_a_pattern_needs_an_open_index() -> None:
     del indexes["logs-2"]
     with pytest.raises(NotReady):
         check_state(target, state, "logs-*", "search")
+
+
+def test_the_request_for_an_alias_has_no_parameter(web: ScriptedHTTP, ask: Ask) -> None:
+    """Elasticsearch 9 rejects `?local=true` there, but accepts it for the state of the cluster."""
+    index = {"state": "open", "aliases": {"orders": {}}}
+    web.on("*", reply({**HEALTH, "metadata": {"indices": {"orders-1": index}}}))
+    assert ask(f"elasticsearch://127.0.0.1:{web.port}#index=orders#writable").ready
+    assert "/orders/_alias" in [request.target for request in web.requests]

@@ -55,8 +55,9 @@ def write_indexes(target: Target, client: Client, name: str, state: Json) -> lis
         return list(indexes) if len(indexes) == 1 else []
     if newest := _newest_of_stream(name, indexes):
         return newest
-    # The state of the cluster does not show which index is the write index.
-    reply = client.get(f"/{quoted(name)}/_alias?local=true", MAX_STATE_BYTES)
+    # The state of the cluster does not show which index is the write index. Elasticsearch 9 rejects
+    # `?local=` in this request.
+    reply = client.get(f"/{quoted(name)}/_alias", MAX_STATE_BYTES)
     marks = {
         member: nested(reply, member, "aliases", name).get("is_write_index")
         for member in reply
