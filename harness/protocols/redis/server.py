@@ -10,6 +10,7 @@
 | `Redis(*options)`           | Debian's redis-server, which keeps its data after `stop`          |
 | `Valkey(*options)`          | valkey-server from a chroot with a newer Debian                   |
 | `Sentinel(master, quorum)`  | redis-sentinel, which watches `master` as `mymaster`              |
+| `ValkeySentinel(master)`    | the same from Valkey                                              |
 | `cluster(count)`            | nodes that know each other and have no slots yet                  |
 """
 
@@ -154,22 +155,28 @@ class Sentinel(Redis):
         self._settings = settings
 
     def __enter__(self) -> Self:
-        self.folder = Path(tempfile.mkdtemp(prefix="test-sentinel-"))
+        root = self._root()
+        self.folder = Path(tempfile.mkdtemp(prefix="test-sentinel-", dir=root / "tmp"))
+        own = Path("/") / self.folder.relative_to(root)
         conf = self.folder / "sentinel.conf"
         lines = (
             f"port {self.port}",
             "bind 127.0.0.1",
-            f"dir {self.folder}",
+            f"dir {own}",
             f"sentinel monitor {NAME} 127.0.0.1 {self._master.port} {self._quorum}",
             f"sentinel down-after-milliseconds {NAME} 500",
             f"sentinel failover-timeout {NAME} 3000",
             *self._settings,
         )
         conf.write_text("\n".join(lines) + "\n")
-        self.daemon = Daemon(need("redis-sentinel", "redis-sentinel"), str(conf))
+        self.daemon = Daemon(*self._argv(), str(own / conf.name), "--sentinel")
         self.daemon.__enter__()
         self.daemon.wait_until(lambda: "+monitor master" in self.daemon.log)
         return self
+
+
+class ValkeySentinel(Sentinel, Valkey):
+    """Valkey's sentinel."""
 
 
 @contextlib.contextmanager

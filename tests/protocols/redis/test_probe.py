@@ -458,3 +458,10 @@ def test_a_sentinel_never_gets_the_primarys_password(
         verdict = ask(f"redis://{server.address}#is-sentinel#{option}")
     assert (verdict.ready, verdict.login_unchecked) == (True, True)
     assert not any(b"AUTH" in connection.received for connection in server.connections)
+
+
+@pytest.mark.parametrize("field", ["redis_mode", "server_mode"])
+def test_the_mode_of_a_sentinel(field: str, ask: Ask) -> None:
+    """Redis and Valkey have different names for this field."""
+    with Server(scripted(INFO=bulk(f"{field}:sentinel"))) as server:
+        assert ask(f"sentinel://{server.address}").seen.endswith("is a sentinel")

@@ -109,7 +109,9 @@ class Info:
     @property
     def role(self) -> str:
         """The role that the server reports, such as `primary`, `replica` or `sentinel`."""
-        role = self.text("role") or self.text("redis_mode") or "server without a role"
+        # Valkey has renamed this field.
+        mode = self.text("redis_mode") or self.text("server_mode")
+        role = self.text("role") or mode or "server without a role"
         return _ROLES.get(role, role)
 
     @property

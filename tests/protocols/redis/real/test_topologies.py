@@ -15,12 +15,12 @@ from redis.exceptions import RedisClusterException
 from redis.retry import Retry
 from redis.sentinel import Sentinel as SentinelClient
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.fixtures import Enter
 from harness.opening import opened
 from harness.ports import free_port
 from harness.process import Gate
-from harness.protocols.redis.server import NAME, Redis, Sentinel, Valkey, cluster
+from harness.protocols.redis.server import NAME, Redis, Sentinel, Valkey, ValkeySentinel, cluster
 from harness.tls import Authority
 from tests.protocols.redis.checks import BOTH, rights, works, writes
 
@@ -567,3 +567,16 @@ def test_a_sentinel_with_the_permissions_of_an_application(enter: Enter, ask: As
     assert "has database 3" in ask(url).seen
     assert ask(f"{url}#role=primary").cause == "forbidden"
     assert ask(url.replace("tulip7", "wrong")).cause == "auth-refused"
+
+
+@pytest.mark.parametrize("make", [Sentinel, ValkeySentinel])
+def test_the_role_of_a_sentinel(make: type[Sentinel], enter: Enter, ask: Ask) -> None:
+    """Redis reports it as `redis_mode`, and Valkey as `server_mode`."""
+    primary = enter(Redis())
+    sentinel = enter(make(primary))
+    driver = SentinelClient([("127.0.0.1", sentinel.port)])
+    assert driver.discover_master(NAME) == ("127.0.0.1", primary.port)
+    url = f"sentinel://:tulip7@{sentinel.place}"
+    for text in ("auto#login", "env(CELERY_BROKER_URL)", url, f"{url}#sentinel={NAME}"):
+        assert ask_with(text, CELERY_BROKER_URL=url).ready
+    assert "#sentinel=NAME" in ask(f"redis://{sentinel.place}#role=primary").hint
