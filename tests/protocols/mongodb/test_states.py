@@ -330,7 +330,6 @@ def test_login_with_plain(authority: Authority, ask: Ask, enter: Enter) -> None:
     ] * 2
 
 
-@pytest.mark.slow
 def test_a_refusal_of_plain_may_lock_the_account(
     authority: Authority, ask: Ask, enter: Enter
 ) -> None:
