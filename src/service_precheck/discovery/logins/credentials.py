@@ -7,6 +7,7 @@ so these are all the rules:
   uses `DB_PASSWORD`, unless there is a `DB_READ_USER` or a `DB_READ_PASSWORD`.
 - A URL's own credentials outrank separate ones. The password of another user never completes it.
 - Sentinels and their primary have separate logins. Only the sentinels' has `SENTINEL` in its names.
+- If nothing else supplies Redis' password, the word in `redis://WORD@cache` counts as one.
 - As in libpq, a PostgreSQL URL that still has no password gets PGPASSWORD.
 - If a password could belong to another server or another user, the login gets a doubt. The gate
   then sends no password.
@@ -116,6 +117,12 @@ def supplement(index: ServerIndex, address: Key, own: Connection) -> Supplement:
         return Supplement(sources=Sources(of_address, password=password_source))
     partners = _Partners(index, address, own, LOGIN_RULES[service.name])
     login = _or_libpq_password(partners.login(), own, index.settings)
+    if service.name == "redis" and own.user and not has_password:
+        has_password = not login.password_source
+        if login.password.reveal() == own.user:
+            # The output would show the password as the user.
+            problem = f"the user in {shown(address.name)} is also the password"
+            login = login._replace(doubts=(*login.doubts, doubt(problem)))
     password_source = login.password_source or (address.name if has_password else "")
     database = partners.database(has_own_password=password_source == address.name)
     auth_source, sentinels = partners.auth_source(), partners.sentinels()
