@@ -74,7 +74,7 @@ def explain(error: ServerError, client: Client, user: str) -> NotReady:
     if command[0] == "AUTH" and (cause == Cause.AUTH_REFUSED or is_refusal):
         login = f"the login of {printable(user, 60)}" if user else "the password"
         if not command[-1]:
-            hint = f"{USER_ALONE.correction}; a password without a user follows a colon: redis://:PASSWORD@HOST"
+            hint = USER_ALONE.correction
         seen = f"{client.peer} refused {login}: {message}"
         return NotReady(Verdict(Cause.AUTH_REFUSED, seen, hint, locks_no_account=True))
     # Name the command and its subcommand, but not its arguments.

@@ -11,6 +11,9 @@ connection without sending QUIT, because this command is deprecated.
 
 A server checks permissions first, so a forbidden PING does not show whether it has loaded its data.
 The probe then sends DBSIZE, which needs no key, and which most users with read access may run.
+
+In `redis://WORD@cache`, the word is a password for Lettuce, Symfony and redis-cli, but a user for
+redis-py. The probe tries both meanings, and never shows the word.
 """
 
 from service_precheck.catalogue.lookup import default_port
@@ -24,7 +27,7 @@ from service_precheck.net.failures import amending
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.readiness import LINK, ROLE, SENTINEL
-from service_precheck.targets.options.security import TLS_OPTIONS_BESIDE_KEY
+from service_precheck.targets.options.security import TLS_OPTIONS_BESIDE_KEY, USER
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, state
@@ -74,8 +77,38 @@ def _has_login(target: Target) -> bool:
     return bool(target.login_user) or target.has_password()
 
 
+def _has_one_word(target: Target) -> bool:
+    """Return True for `redis://WORD@cache`, unless an option supplies the user or the password."""
+    return target.user_may_be_token() and not target.has(USER)
+
+
+def _shown_user(target: Target) -> str:
+    """Return the user for messages, or "" if there is none or it may be a password."""
+    return "" if _has_one_word(target) else target.login_user
+
+
+class _Word:
+    """The meaning of the word in `redis://WORD@cache` that the server has accepted last."""
+
+    is_user = False
+
+
 def _log_in(target: Target, client: Client) -> str:
-    return client.log_in(target.login_user, credentials.password(target))
+    if not _has_one_word(target):
+        return client.log_in(target.login_user, credentials.password(target))
+    word, refusals = client.stream.attempt.state(_Word), []
+    # The password comes first, because the server's ACL LOG shows the name of a refused user.
+    for is_user in (word.is_user, not word.is_user):
+        try:
+            proof = client.log_in(target.user, "") if is_user else client.log_in("", target.user)
+        except ServerError as error:
+            refusals.append(error)
+            if error.code != "WRONGPASS":
+                break
+        else:
+            word.is_user = is_user
+            return "accepts the user without a password" if is_user else proof
+    raise refusals[0]
 
 
 def _ask_sentinel(target: Target, client: Client) -> tuple[str, int]:
@@ -94,7 +127,7 @@ def _ask_sentinel(target: Target, client: Client) -> tuple[str, int]:
         _log_in(target, client)
         return state.find_primary(client, target[SENTINEL])
     except ServerError as error:
-        verdict = errors.explain(error, client, (login or target).login_user).verdict
+        verdict = errors.explain(error, client, _shown_user(login or target)).verdict
         if verdict.cause in (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED):
             verdict = verdict.replace(seen=f"sentinel {verdict.seen}", hint=_SENTINEL_LOGIN)
         # A sentinel that does not know the name proves nothing about the primary.
@@ -106,7 +139,7 @@ def _check_server(target: Target, client: Client, host: str) -> str:
     try:
         *others, last = _prove(target, client, host) or ["answers PING"]
     except ServerError as error:
-        raise errors.explain(error, client, target.login_user) from error
+        raise errors.explain(error, client, _shown_user(target)) from error
     return f"{client.peer} {', '.join(others)}{' and ' if others else ''}{last}"
 
 
@@ -209,7 +242,7 @@ def _follow(target: Target, client: Client, moved: ServerError, host: str, count
                 node.call("ASKING")
             return _find_key(target, node, host, count)
         except ServerError as error:
-            raise errors.explain(error, node, target.login_user) from error
+            raise errors.explain(error, node, _shown_user(target)) from error
 
 
 _REDIS = Scheme(

@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import re
 import shlex
+import subprocess
 import threading
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -20,10 +21,9 @@ from harness.fixtures import Enter
 from harness.netns import NetworkNamespace
 from harness.opening import opened
 from harness.ports import free_port
-from harness.process import Gate
+from harness.process import Gate, need
 from harness.protocols.redis.server import Redis
 from harness.tls import Authority
-from service_precheck.targets.options.security import USER_ALONE
 from tests.protocols.redis.checks import BOTH, rights, works, writes
 
 pytestmark = pytest.mark.xdist_group("redis")
@@ -186,11 +186,30 @@ def test_logins(
         assert works(redis.Redis.from_url(f"redis://{login}{guarded.place}").ping) is known
     if not known:
         assert "WRONGPASS invalid username-password pair or user is disabled." in verdict.seen
-        advice = f"{USER_ALONE.correction}; a password without a user follows a colon: "
-        advice += "redis://:PASSWORD@HOST"
-        assert verdict.hint == (advice if login == "app@" else "")
         for secret in ("wide-open", "another"):
             assert secret not in verdict.seen
+
+
+@pytest.mark.parametrize("word", ["wide-open", "another"])
+def test_a_password_without_a_colon(guarded: Redis, word: str) -> None:
+    """Like Lettuce and Symfony, redis-cli takes the word before the host for the password."""
+    url = f"redis://{word}@{guarded.place}"
+    command = [need("redis-cli", "redis-tools"), "-u", url, "PING"]
+    connects = "PONG" in subprocess.run(command, capture_output=True, text=True, timeout=30).stdout
+    assert connects == (word == "wide-open")
+    for text in ("auto#login", "env(REDIS_URL)", url):
+        verdict = ask_with(text, REDIS_URL=url)
+        assert verdict.cause == (None if connects else "auth-refused")
+        assert word not in verdict.seen + verdict.hint
+    assert "wide-open" not in str(guarded.tell("ACL", "LOG", password="wide-open"))
+
+
+def test_a_name_in_the_path(guarded: Redis) -> None:
+    """redis-py ignores it, and so does the gate."""
+    url = f"redis://:wide-open@{guarded.place}/messages"
+    assert works(redis.Redis.from_url(url).ping)
+    for text in ("auto#login", "env(REDIS_URL)", url):
+        assert ask_with(text, REDIS_URL=url).seen == f"{guarded.place} accepts the password"
 
 
 def test_verdict_names_the_login(guarded: Redis, ask: Ask) -> None:
