@@ -164,7 +164,7 @@ def test_good_url_gets_no_blame(options: str, words: str) -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("redis://env(HOST)/shop", "not a number"),
+        ("redis://env(HOST)/-1", "not a number"),
         ("postgresql://env(HOST)/shop#role=primary", "needs a user"),
         ("postgresql://app@env(HOST)/shop?sslmode=requre", "TLS mode is unknown"),
         ("postgresql://env(HOST)/env(HOST)?sslmode=requre#name=env(HOST)", "TLS mode is unknown"),

@@ -352,8 +352,7 @@ def test_unexpected_replies(ask: Ask) -> None:
 @pytest.mark.parametrize(
     ("text", "expected_text"),
     [
-        ("redis://a/cache", "the database is not a number; use a number, as in redis://cache/3"),
-        ("redis://a/hubot", "or remove the path if it is a prefix for keys"),
+        ("redis://a#database=x", "the database is not a number; use a number"),
         ("redis://a/-1", "the database is not a number; use a number, as in redis://cache/3"),
         ("redis://a?db=x", "the database is not a number; use a number, as in redis://cache/3"),
         ("redis://a#link#role=primary", "#link does not work with #role=primary"),

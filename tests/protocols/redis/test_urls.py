@@ -34,6 +34,10 @@ from service_precheck.targets.groups import leaves
         ("redis://cache?db=&db=99&db=0", "redis://cache/99"),
         ("redis://a?sentinel_password=p#sentinel=b", "redis://a#sentinel-password=p#sentinel=b"),
         ("valkey://cache", "redis://cache"),
+        ("redis://cache/messages", "redis://cache"),
+        ("redis://cache/messages/symfony/worker-1?dbindex=2", "redis://cache/2"),
+        ("redis://cache/3/sessions", "redis://cache/3"),
+        ("redis://cache?database=4", "redis://cache/4"),
     ],
 )
 def test_a_url_and_its_target(url: str, same: str) -> None:

@@ -1,8 +1,10 @@
 """Read the URLs of redis-py, Celery and other clients of Redis.
 
-See `Redis.from_url` in redis-py's documentation, and "Using Redis" in Celery's.
+See `Redis.from_url` in redis-py's documentation, and "Using Redis" in Celery's. Symfony has
+`?dbindex=`, and Lettuce `?database=`.
 """
 
+import re
 from collections.abc import Mapping
 
 from service_precheck.catalogue.lookup import default_port
@@ -46,12 +48,21 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         user=parts.user or user,
         password=parts.password or password,
         demands=_take_demands(given) if uses_tls else Demands(),
-        database=given.take("db") or found.database.strip("/"),
+        database=given.take("db", "dbindex", "database") or _database_in(found.database),
         sentinel_user=given.take("sentinel_username"),
         sentinel_password=Password(given.take("sentinel_password")),
     )
     harmless = [name for name in HARMLESS if not may_demand(name, given.get(name, ""))]
     return given.finish(connection, harmless)
+
+
+def _database_in(path: str) -> str:
+    """Return the path without a name at its end, such as Symfony's stream or a prefix for keys.
+
+    Any other text stays, so that the target rejects a placeholder or the rest of a password.
+    """
+    found = re.fullmatch(r"(?:(\d+)/|(?=[^\W\d]))[\w.:/-]+", path.strip("/"))
+    return found[1] or "" if found else path.strip("/")
 
 
 def _take_servers(parts: Parts, given: Parameters) -> Connection:

@@ -91,10 +91,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     yield from security.check_credentials(target, user_alone=True, password_alone=True)
     if database(target) is None:
-        yield InvalidInput(
-            "the database is not a number",
-            "use a number, as in redis://cache/3, or remove the path if it is a prefix for keys",
-        )
+        yield InvalidInput("the database is not a number", "use a number, as in redis://cache/3")
     if target[LINK] and target[ROLE] == "primary":
         yield InvalidInput("#link does not work with #role=primary", "use #role=replica")
     if target[SENTINEL]:
