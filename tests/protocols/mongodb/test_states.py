@@ -364,3 +364,13 @@ def test_members_that_drivers_ignore(ask: Ask, enter: Enter) -> None:
     alone = enter(Member(standalone()))
     assert ask(f"mongodb://app:tulip7@{alone.address},127.0.0.1:1").cause == "not-ready"
     assert alone.commands == ["hello"]
+
+
+@pytest.mark.parametrize(
+    ("query", "cause"), [("", "auth-refused"), ("?authMechanism=SCRAM-SHA-1", "unsupported")]
+)
+def test_an_unknown_user_without_sha_1(ask: Ask, enter: Enter, query: str, cause: str) -> None:
+    """Error 334 is about the mechanism only if the URL has chosen one."""
+    server = enter(Member())
+    server.replies["saslStart"] = error(334, "MechanismUnavailable", "SCRAM-SHA-1 is not enabled")
+    assert ask(f"mongodb://app:tulip7@{server.address}/shop{query}").cause == cause

@@ -13,11 +13,12 @@ from .options import Spec
 
 # The codes are those of MongoDB's `error_codes.yml`.
 _BAD_VALUE, _UNAUTHORIZED, _ATLAS_ERROR = 2, 13, 8000
+MECHANISM_UNAVAILABLE = 334
 _CAUSES = {
     **dict.fromkeys((1, 91, 94, 11600), Cause.NOT_READY),
     **dict.fromkeys((11, 18, _ATLAS_ERROR), Cause.AUTH_REFUSED),
     # The server lacks the login mechanism, or requires an API version (requireApiVersion).
-    **dict.fromkeys((334, 498870), Cause.UNSUPPORTED),
+    **dict.fromkeys((MECHANISM_UNAVAILABLE, 498870), Cause.UNSUPPORTED),
     **dict.fromkeys((11602, 13436), Cause.STARTING),
     **dict.fromkeys((189, 10107, 13435), Cause.NO_LEADER),
     462: Cause.OVERLOADED,
@@ -61,6 +62,11 @@ def explain(error: ServerError, peer: str, source: str, *, uses_scram: bool = Fa
         cause = _CAUSES.get(error.code, Cause.PROTOCOL)
     if cause != Cause.AUTH_REFUSED:
         return blocked(cause, f"{peer} answered {error.command} with {error}")
+    return refusal(f"{peer} refused the login: {error}", source, uses_scram=uses_scram)
+
+
+def refusal(seen: str, source: str, *, uses_scram: bool) -> NotReady:
+    """Return the exception for a refused login. `explain` describes the arguments."""
     hint = ""
     # $external stands for LDAP. Its users cannot be in another database.
     if source not in ("", "$external"):
@@ -68,8 +74,7 @@ def explain(error: ServerError, peer: str, source: str, *, uses_scram: bool = Fa
         hint = (
             f"if the user is not in the database {printable(source, 60)}, add ?authSource={other}"
         )
-    seen = f"{peer} refused the login: {error}"
-    return NotReady(Verdict(cause, seen, hint, locks_no_account=uses_scram))
+    return NotReady(Verdict(Cause.AUTH_REFUSED, seen, hint, locks_no_account=uses_scram))
 
 
 def none_suitable(spec: Spec, members: list[Member], failures: dict[HostPort, Verdict]) -> NotReady:

@@ -16,7 +16,8 @@ from service_precheck.net import saslprep
 from service_precheck.net.scram import Scram
 from service_precheck.targets.options.security import LOGIN, USER_ALONE
 
-from .client import Client
+from . import errors
+from .client import Client, ServerError
 from .member import Member
 from .options import MECHANISMS, Spec
 
@@ -58,7 +59,15 @@ def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
             with suppress(ValueError):
                 password = keep_secret(saslprep.prepared(password))
         scram = Scram(mechanism, spec.user, password, client.peer)
-        reply = start(scram.first())
+        try:
+            reply = start(scram.first())
+        except ServerError as error:
+            # A server lists no mechanisms for an unknown user, so SCRAM-SHA-1 was only a guess.
+            is_guess = not spec.mechanism and member.mechanisms is None
+            if is_guess and error.code == errors.MECHANISM_UNAVAILABLE:
+                seen = f"{client.peer} refused the login: it does not know the user"
+                raise errors.refusal(seen, spec.source, uses_scram=True) from error
+            raise
         reply = answer(reply, scram.final(_payload(reply)))
         scram.verify(_payload(reply))
     for _ in range(_MAX_FINAL_STEPS):

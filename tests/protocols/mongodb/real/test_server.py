@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.facts import check_version
 from harness.opening import opened
 from harness.process import Gate
@@ -286,3 +286,22 @@ def test_x509(authority: Authority, tmp_path: Path, ask: Ask) -> None:
         verdict = ask(f"{url}{authority.file}#role=primary")
         assert (verdict.ready, verdict.login_unchecked) == (True, True)
         assert ask(f"{url}{other.file}").cause == "tls-untrusted"
+
+
+def test_a_server_with_only_sha_256(ask: Ask) -> None:
+    """It answers an unknown user with error 334, but the gate still finds the user in `admin`."""
+    with MongoDB("--setParameter=authenticationMechanisms=SCRAM-SHA-256", login=ROOT) as server:
+        variables = {
+            "MONGO_HOST": server.place,
+            "MONGO_DATABASE": "shop",
+            "MONGO_USER": ROOT[0],
+            "MONGO_PASSWORD": ROOT[1],
+        }
+        for text in ("auto#login", "env(MONGO_HOST)"):
+            assert "accepts the login" in ask_with(text, **variables).seen
+            assert ask_with(text, **variables | {"MONGO_USER": "nobody"}).cause == "auth-refused"
+        url = f"mongodb://{':'.join(ROOT)}@{server.place}/shop"
+        assert not writes(client(url))
+        assert "?authSource=admin" in ask(url).hint
+        assert writes(client(f"{url}?authSource=admin"))
+        assert ask(f"{url}?authSource=admin").ready
