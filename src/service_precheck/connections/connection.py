@@ -125,6 +125,7 @@ class Connection(NamedTuple):
     creates_database: bool = False
     # MongoDB
     is_srv: bool = False
+    srv_service: str = ""
     mechanism: str = ""
     # Redis: whether the hosts are sentinels, the name of their primary, and their own login
     is_sentinel: bool = False

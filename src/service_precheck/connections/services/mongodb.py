@@ -4,6 +4,7 @@ See "Connection String", "URI Options" and "Authentication" in the specification
 drivers. Drivers ignore the case of the parameters' names, and so does the gate.
 """
 
+import re
 from collections.abc import Mapping
 from urllib.parse import quote, urlencode
 
@@ -15,7 +16,7 @@ from service_precheck.connections.parameters import Parameters
 from service_precheck.core.text import percent_decoded
 
 # The parameters that the probe interprets.
-QUERY = ("authSource", "directConnection", "readPreference", "replicaSet")
+QUERY = ("authSource", "directConnection", "readPreference", "replicaSet", "srvServiceName")
 # fmt: off
 MECHANISMS = (
     "SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN", "GSSAPI", "MONGODB-AWS", "MONGODB-CR", "MONGODB-OIDC",
@@ -43,6 +44,9 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
     if is_srv and ":" in place:
         given.reject("mongodb+srv:// takes no port, because DNS contains it", "remove the port")
     kept = {name: given.pop(name.lower()) for name in QUERY if name.lower() in given}
+    if not re.fullmatch(r"[A-Za-z\d_-]{1,62}", kept.get("srvServiceName", "mongodb"), re.ASCII):
+        given.reject("?srvServiceName= is not the name of a service", "use letters, digits and -")
+        del kept["srvServiceName"]
     connection = Connection(
         "mongodb",
         (LOCALHOST,) if is_socket else tuple(map(read_host, parts.hosts)),
@@ -53,6 +57,7 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         database=parts.database,
         query=urlencode(kept, quote_via=quote, errors="surrogateescape"),
         is_srv=is_srv,
+        srv_service=kept.get("srvServiceName", ""),
         mechanism=_take_mechanism(given),
     )
     return given.finish(connection, _HARMLESS)

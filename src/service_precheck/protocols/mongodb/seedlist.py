@@ -44,8 +44,9 @@ def resolved(target: Target, attempt: Attempt) -> Target:
     config = attempt.resolver.files.config()
     refuse_ambiguous(target.host, config)
     name = target.host.removesuffix(".")
+    service = dict(target.parameters).get("srvServiceName", "mongodb")
     try:
-        records = _find(f"_mongodb._tcp.{name}", message.SRV, attempt)
+        records = _find(f"_{service}._tcp.{name}", message.SRV, attempt)
     except NotReady as error:
         if error.verdict.cause != Cause.NAME_NOT_FOUND or not name.lower().endswith(".svc"):
             raise
