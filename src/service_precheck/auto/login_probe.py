@@ -36,6 +36,7 @@ If the server requires a login that the target lacks, the verdict says why in `l
 
 import re
 from contextlib import suppress
+from urllib.parse import urlencode
 
 from service_precheck.core.causes import PASSWORD_CAUSES, TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady
@@ -267,6 +268,7 @@ def _without_login(target: Target) -> Target:
         port=target.port,
         more=target.more,
         path="/",
+        query=urlencode([pair for pair in target.parameters if pair[0] == "srvServiceName"]),
         given=given,
         found_in=target.found_in,
         inference=target.inference,

@@ -8,13 +8,16 @@ import pytest
 from pymongo.errors import ConfigurationError
 from pymongo.uri_parser import parse_uri
 
-from harness.attempts import probe
+from harness.attempts import built, probe, verdict_on
 from harness.names import ScriptedDNS
 from harness.protocols.mongodb.server import Member, primary, secondary
+from harness.tls import TLS, Authority
 from service_precheck import reading
-from service_precheck.net.attempt import Shared
+from service_precheck.core.errors import UsageError
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.report.explanation import explained
+from service_precheck.system import clock
 from tests.net.dns.simulated import Set
 
 NAME = "cluster0.shop.example"
@@ -174,3 +177,25 @@ def test_a_member_with_a_short_name(names: ScriptedDNS, start: str) -> None:
         text = start.format(name=name, port=a.port) + "/?tls=false&replicaSet=rs0#role=primary"
         assert probe(text, Shared(Resolver(Set(*POD, servers=(names.address,))))).ready
         assert names.count("mongo-1.mongo.dev") == 0
+
+
+@pytest.mark.parametrize("text", ["auto", "auto#login", "env(MONGO_URL)#insecure", "{}#insecure"])
+def test_another_service_name(names: ScriptedDNS, authority: Authority, text: str) -> None:
+    """Each check uses the driver's record, even the one after a certificate has failed."""
+    url = f"mongodb+srv://{NAME}/?SRVServiceName=shop-db"
+    shared = Shared(Resolver(Set("shop.svc.cluster.local", servers=(names.address,))))
+    with Member(tls=TLS(authority.issue())) as server:
+        names.add(f"_shop-db._tcp.{NAME}", "SRV", f"0 0 {server.port} a.shop.example.")
+        names.add("a.shop.example", "A", "127.0.0.1")
+        target = built(text.format(url), {"MONGO_URL": url})
+        verdict = verdict_on(target, Attempt(clock.monotonic() + 30, shared))
+    assert verdict.ready, verdict.seen
+    assert driver_accepts(names, url)
+    assert f"{SRV}." not in {query.name for query in names.queries}
+
+
+@pytest.mark.parametrize("service", ["", "a.b", "a%20b", "a" * 63])
+def test_an_invalid_service_name(service: str) -> None:
+    """The name must fit into one label of DNS."""
+    with pytest.raises(UsageError, match="not the name of a service"):
+        reading.parse(f"mongodb+srv://{NAME}/?srvServiceName={service}")

@@ -85,6 +85,7 @@ class Address(NamedTuple):
     has_path: True if an HTTP URL has a path.
     is_assumed: True if the service is only one of several that the host may run.
     is_srv: True if the host is the name of MongoDB's SRV record.
+    srv_service: the service of that record, if it is not the default.
     partners: the names of the other settings that have shown its port or its service.
     option: the position of the option that names the host, in a value such as that of JAVA_OPTS.
     """
@@ -98,6 +99,7 @@ class Address(NamedTuple):
     has_path: bool = False
     uses_tls: bool = False
     is_srv: bool = False
+    srv_service: str = ""
     is_assumed: bool = False
     partners: tuple[str, ...] = ()
     option: int = 0
@@ -221,6 +223,7 @@ def _in_string(text: str) -> list[Address]:
             has_path=connection.path.strip("/") != "" or bool(connection.query),
             uses_tls=demands_tls or scheme in (*_TLS_TRANSPORTS, *tls_schemes()),
             is_srv=connection.is_srv,
+            srv_service=connection.srv_service,
         )
         for host, port in connection.hosts
     ]

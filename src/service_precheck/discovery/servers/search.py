@@ -136,7 +136,10 @@ def connection_to(address: Address) -> Connection:
     if service is None or not service.probe or address.is_native_port:
         return Connection("tls", hosts, demands=tls) if address.uses_tls else Connection("", hosts)
     if address.is_srv and not is_address(address.host):
-        return Connection(service.name, (Host(address.host),), demands=tls, is_srv=True)
+        query = f"srvServiceName={address.srv_service}" if address.srv_service else ""
+        return Connection(
+            service.name, (Host(address.host),), demands=tls, query=query, is_srv=True
+        )
     if not address.uses_tls or service.negotiates_tls:
         return Connection(service.name, hosts)
     return Connection(service.tls.name if service.tls else service.name, hosts, demands=tls)
