@@ -39,7 +39,7 @@ def services() -> None:
     debian.install(debian.SERVICES)
     maven.install("elasticsearch", "elasticsearch7", "elasticsearch8")
     maven.install("cassandra", "jdbc", "kafka", "opensearch", "opensearch-security", "zookeeper")
-    maven.install("flyway", "liquibase", "spring-boot")
+    maven.install("flyway", "liquibase", "mongodb-driver", "spring-boot")
     keycloak.install()
     chroot.install(chroot.SID)
     golang.etcd()

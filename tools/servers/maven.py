@@ -69,7 +69,8 @@ JARS = (
             "org.mariadb.jdbc:mariadb-java-client:3.5.1",
         ),
     ),
-    # These migration tools use the drivers above.
+    ("mongodb-driver", "5.5.1", ("org.mongodb:mongodb-driver-sync:5.5.1",)),
+    # These migration tools use the JDBC drivers.
     (
         "flyway",
         "13.13.0",

@@ -12,8 +12,9 @@ from unittest import mock
 
 import pytest
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.fixtures import Enter
+from harness.ports import free_port
 from harness.protocols.mongodb.server import (
     Document,
     Member,
@@ -24,7 +25,7 @@ from harness.protocols.mongodb.server import (
     standalone,
     writes,
 )
-from harness.sockets import hang
+from harness.sockets import Server, hang
 from harness.tls import TLS, Authority
 
 pytestmark = pytest.mark.xdist_group("mongodb")
@@ -374,3 +375,34 @@ def test_an_unknown_user_without_sha_1(ask: Ask, enter: Enter, query: str, cause
     server = enter(Member())
     server.replies["saslStart"] = error(334, "MechanismUnavailable", "SCRAM-SHA-1 is not enabled")
     assert ask(f"mongodb://app:tulip7@{server.address}/shop{query}").cause == cause
+
+
+@pytest.mark.parametrize(
+    ("query", "is_ready"),
+    [("", True), ("?replicaSet=rs0", False), ("?directConnection=false", False)],
+)
+def test_a_single_host_that_the_set_does_not_list(enter: Enter, query: str, is_ready: bool) -> None:
+    """Java's driver connects directly, unless the URL rules that out."""
+    listed = f"127.0.0.1:{free_port()}"
+    server = enter(Member(primary(listed, [listed])))
+    url = f"mongodb://{server.address}/{query}"
+    verdict = ask_with("env(MONGO_URL)#role=primary", MONGO_URL=url)
+    assert verdict.ready == is_ready
+    assert ("connects directly" in verdict.warning) == is_ready
+
+
+def test_a_set_that_answers_gets_no_direct_connection(three: Three, enter: Enter) -> None:
+    """The gate prefers the listed members, so an application with any driver finds its primary."""
+    service = enter(Member(three.b.hello))
+    verdict = ask_with("env(MONGO_URL)#role=primary", MONGO_URL=f"mongodb://{service.address}")
+    assert verdict.seen.startswith(f"{three.a.address} is the primary")
+    assert not verdict.warning
+
+
+@pytest.mark.slow
+def test_a_silent_name_leaves_time_for_a_direct_connection(enter: Enter) -> None:
+    """A firewall may drop the packets for the names that a set lists."""
+    listed = enter(Server(hang)).address
+    server = enter(Member(primary(listed, [listed])))
+    text = "env(MONGO_URL)#role=primary#attempt-timeout=2s"
+    assert ask_with(text, MONGO_URL=f"mongodb://{server.address}").ready

@@ -30,6 +30,7 @@ _UNCONFIGURED = (
 )
 _NOT_LISTED = "use a name from the set's configuration (rs.conf()): drivers connect only to these"
 _OUT_OF_REACH = "make the names in the set's configuration (rs.conf()) reachable: drivers use them"
+_DIRECT = "; if yours connects directly, as Java's does, add ?directConnection=true"
 _NO_TLS = "add #tls if the server requires TLS; if this is a proxy, check the server behind it"
 _NO_CERTIFICATE = "if the server requires a client certificate, set one that it trusts with #cert="
 # If servers have different causes, the error has the one that comes first in this list. Failed
@@ -137,7 +138,9 @@ def _failed(
     if listers and connecting:
         role = "its primary" if is_primary else "a member"
         seen = f"{listers[0].set_name} lists {shown(address)} as {role}, but {seen}"
-        hint = hint if address in spec.hosts else _OUT_OF_REACH
+        if address not in spec.hosts:
+            is_single = len(spec.hosts) == 1 and not spec.set_name
+            hint = _OUT_OF_REACH + (_DIRECT if is_single else "")
     elif verdict.cause == Cause.CLOSED_EARLY:
         hint = (hint or _NO_CERTIFICATE) if spec.tls else _NO_TLS
     return _FIRST if needed else _LAST if connecting else _LATER, Verdict(verdict.cause, seen, hint)

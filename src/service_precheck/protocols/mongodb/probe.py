@@ -8,6 +8,10 @@ has no message that ends a session, so the probe just closes its connections.
 If the target has credentials, or requires a role, a replica set or a number of members, the probe
 finds members as drivers do. It also connects to the members that the set's configuration lists. A
 member counts only if the probe reached it by its name in that configuration.
+
+Java's driver differs: with one host and no `replicaSet`, it ignores those names. So if the
+application's settings have such an address, and no listed member answers, the probe connects
+directly, and warns.
 """
 
 from service_precheck.connections.services.mongodb import QUERY
@@ -61,7 +65,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             waiting = [host for host in waiting if spec.set_name and host in spec.hosts]
             if not waiting:
                 break
-        share = attempt.share(len(waiting))
+        # Listed names that never answer must leave time for a direct connection.
+        share = attempt.share(len(waiting) + _suggests_direct(spec, members))
         if is_proven:
             share.deadline = min(share.deadline, clock.monotonic() + EXTRA_HOST_TIMEOUT_SECONDS)
         address, *waiting = waiting
@@ -88,6 +93,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         members.append(member)
         if spec.uses_discovery:
             _add_listed(waiting, tried, member, spec)
+    if not proof and _suggests_direct(spec, members):
+        return _probe_directly(target, attempt, members[0])
     if not proof:
         raise errors.none_suitable(spec, members, failures)
     count = len(serving(members, spec.uses_discovery))
@@ -99,6 +106,23 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if spec.min_members:
         proof += f"; {count} member{' serves' if count == 1 else 's serve'} clients"
     return requires_login(proof) if is_login_required else ready(proof)
+
+
+def _suggests_direct(spec: Spec, members: list[Member]) -> bool:
+    """Return True if only the target's host has answered, which its working set does not list."""
+    if not (spec.may_be_direct and spec.uses_discovery and len(members) == 1):
+        return False
+    return not members[0].is_listed and members[0].primary is not None
+
+
+def _probe_directly(target: Target, attempt: Attempt, member: Member) -> Verdict:
+    """Return the verdict on the target's own host, with a warning about the other drivers."""
+    query = "&".join(filter(None, (target.query, "directConnection=true")))
+    warning = (
+        f"the gate cannot reach the names that {member.set_name} lists, so it connects directly, "
+        "as Java's driver does; most other drivers need these names, or ?directConnection=true"
+    )
+    return probe(target.replace(query=query), attempt).replace(warning=warning)
 
 
 def _hello(client: Client, address: HostPort, spec: Spec) -> Member:

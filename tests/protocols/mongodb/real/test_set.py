@@ -4,21 +4,24 @@ from __future__ import annotations
 
 import contextlib
 import socket
+import subprocess
 import threading
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import pytest
 from pymongo.errors import OperationFailure, PyMongoError
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.daemon import Daemon
 from harness.fixtures import Enter
 from harness.netns import NetworkNamespace
 from harness.opening import opened
 from harness.ports import free_port
-from harness.process import Gate, need_cached
+from harness.process import Gate, need, need_cached
 from harness.protocols.mongodb.server import MongoDB, client, initiate, reads, writes
 from harness.sockets import Behaviour, Connection, Server
+from tools.servers import maven
 
 pytestmark = pytest.mark.xdist_group("mongodb")
 
@@ -430,3 +433,30 @@ def test_listed_names_out_of_reach(enter: Enter, ask: Ask) -> None:
     direct = f"mongodb://{proxy.address}/?directConnection=true"
     assert writes(client(direct))
     assert ask(f"{direct}#role=primary").ready
+
+
+def java_connects(url: str) -> bool:
+    """Return True if Java's driver can log in, and run a command."""
+    jars = maven.folder("mongodb-driver") / "libs"
+    if not jars.exists():
+        pytest.skip("needs MongoDB's driver for Java (python -m tools.install services)")
+    program = str(Path(__file__).with_name("Ping.java"))
+    command = [need("java", "default-jdk-headless"), "-cp", f"{jars}/*", program, url]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=120)
+    assert done.returncode == 0 or "com.mongodb.Mongo" in done.stderr, done.stderr
+    return done.returncode == 0
+
+
+def test_a_single_host_in_java(enter: Enter, ask: Ask) -> None:
+    """Without `replicaSet`, Java's driver ignores the names that the set lists."""
+    netns = enter(NetworkNamespace("10.53.0.2"))
+    server = enter(MongoDB(host="127.0.53.7", set_name="rs0", inside=[netns]))
+    initiate(server)
+    server.run("createUser", "app", pwd="app-secret", roles=[])
+    proxy = enter(Server(forward(lambda: netns.connect("127.0.53.7", server.port))))
+    start = f"mongodb://{LOGIN}@{proxy.address}/?serverSelectionTimeoutMS=3000"
+    for url in (start, f"{start}&replicaSet=rs0", start.replace("app-secret", "wrong")):
+        assert java_connects(url) == (url == start)
+        for text in ("auto#login", "env(SPRING_DATA_MONGODB_URI)"):
+            assert ask_with(text, SPRING_DATA_MONGODB_URI=url).ready == (url == start)
+    assert "?directConnection=true" in ask(start).hint
