@@ -7,10 +7,21 @@ from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.connections.demands import OFF, Tls
 from service_precheck.connections.kinds import Format, kind_of
 from service_precheck.discovery.settings import tls
-from service_precheck.discovery.settings.names import DRIVER_ENDINGS, Key, Meaning, key_named
+from service_precheck.discovery.settings.names import (
+    DRIVER_ENDINGS,
+    Key,
+    Meaning,
+    around_host,
+    key_named,
+)
 from service_precheck.discovery.settings.placeholders import has_reference
 from service_precheck.discovery.settings.values import Settings
-from service_precheck.discovery.settings.words import CATEGORIES, backing_service_in, products_in
+from service_precheck.discovery.settings.words import (
+    CATEGORIES,
+    backing_service_in,
+    category_in,
+    products_in,
+)
 from service_precheck.net.addresses import read_port
 
 from .addresses import (
@@ -89,6 +100,24 @@ def servers_for_auto(index: ServerIndex, name: str) -> list[Address]:
     if is_expected and not found and settings.values[name]:
         raise Skip("it is not the address of a database, cache, queue or search server")
     return found
+
+
+def port_beside(settings: Settings, name: str) -> tuple[str, int] | None:
+    """Return the setting and the port for a host with any name, as `PG_PORT` is for `PG_HOST_W`."""
+    before, after = map("".join, around_host(name))
+    # `PORT` alone is the application's own.
+    letters = (f"{before}port{after}", f"{before}{after}port", f"{before}port") if before else ()
+    for partner in settings.named(letters):
+        # The first one is the most specific, so the others do not count.
+        return (partner, port) if (port := read_port(settings.values[partner])) else None
+    return None
+
+
+def suggests_backing_service(name: str) -> bool:
+    """Return True for a name such as `CACHE_HOST`, `REDIS` or `PG_HOST_W`, but not for S3."""
+    before, _ = around_host(name)
+    service = backing_service_in(" ".join(before))
+    return service is not S3 and bool(service or category_in(before))
 
 
 def _servers_in(settings: Settings, key: Key) -> list[Address]:

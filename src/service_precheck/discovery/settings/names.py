@@ -229,6 +229,19 @@ def key_named(name: str) -> Key:
     return Key(name, words, ending.meaning, ending.subject, ending.letters, ending.is_doubtful)
 
 
+def around_host(name: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the words before and after the last word for a host: `pg` and `w` for `PG_HOST_W`.
+
+    Without such a word, all words come before it.
+    """
+    words = key_named(name).words
+    for end in range(len(words), 0, -1):
+        ending = _longest_ending(words[:end], _BACKING_ENDINGS, may_follow=lambda _: False)
+        if ending.meaning in _ADDRESSES and not ending.is_doubtful:
+            return ending.subject, words[end:]
+    return words, ()
+
+
 def _of_exception(name: str, words: tuple[str, ...]) -> _Ending | None:
     if name in _PROXY_DIRECTIVES:
         return _Ending(Meaning.ADDRESS, subject=words)
