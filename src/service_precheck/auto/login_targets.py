@@ -26,14 +26,20 @@ from service_precheck.catalogue.lookup import scheme_over_tls, service_named
 from service_precheck.catalogue.rows import KnownService
 from service_precheck.connections.connection import Connection, Failover, Remedy, Unsupported, doubt
 from service_precheck.connections.demands import Demands, Tls
+from service_precheck.connections.hosts import Host
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
 from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.discovery.for_variable import address_for, server_named
 from service_precheck.discovery.logins.connection import Server, has_login, with_tls_doubt
 from service_precheck.discovery.servers.addresses import Address
-from service_precheck.discovery.servers.index import USUAL_DATABASES
+from service_precheck.discovery.servers.index import (
+    USUAL_DATABASES,
+    port_beside,
+    suggests_backing_service,
+)
 from service_precheck.discovery.servers.search import connection_to
-from service_precheck.discovery.settings.values import shown
+from service_precheck.discovery.settings.values import Settings, shown
+from service_precheck.net.addresses import is_name
 from service_precheck.targets import schemes
 from service_precheck.targets.building.connections import doubt_about, names_password, targets_for
 from service_precheck.targets.building.options import read_options
@@ -129,7 +135,7 @@ def for_variable(
     server = server_named(variables.environment, name, environment, variables.files)
     if server is None:
         _reject_partner(name, variables)
-        return None
+        return _with_port(template, variables, validate)
     # An option such as `#galera` chooses among the services that may be there.
     fitting = [found for found in server.connections if _takes(server, found, options, variables)]
     if not fitting:
@@ -151,6 +157,26 @@ def _reject_partner(name: str, variables: Variables) -> None:
         raise UsageError(
             InvalidInput(problem, f"write {target}", kind=ErrorKind.OWN_TEXT, corrected=target)
         )
+
+
+def _with_port(template: TargetTemplate, variables: Variables, validate: Validate) -> Node | None:
+    """Return a check of the port if `env(NAME)` would only look up a server, or else None."""
+    name = template.whole_variable
+    if not is_name(variables.values[name]) or _request_in(template.options) is not Request.NOTHING:
+        return None
+    port = port_beside(Settings(variables.values), name)
+    if not (port or suggests_backing_service(name)):
+        return None
+    # This rejects a secret, which the output would show.
+    read_single(template, variables, {})
+    if port is None:
+        problem = f"{name} seems to name a backing service, but the gate finds no port for it"
+        advice = f"write env({name}):PORT, or dns://env({name}) to check only the name"
+        raise UsageError(InvalidInput(problem, advice, kind=ErrorKind.OWN_TEXT))
+    setting, number = port
+    note = f"the gate checks only the port in {shown(setting)}"
+    connection = Connection("", (Host(variables.values[name], number),), notes=(note,))
+    return validate(for_connection(connection, template.options, variables))
 
 
 def _takes(
