@@ -33,7 +33,10 @@ SERVICES = (
         "mysql",
         Category.DATABASE,
         probe="mysql.probe",
-        aliases=("mysql2", "mysqli", "mariadb", "trilogy", "mysqlgis", "mysql-connector"),
+        aliases=(
+            *("mysql2", "mysqli", "mariadb", "trilogy", "mysqlgis", "mysql-connector"),
+            *("pdo-mysql", "pdo_mysql"),
+        ),
         ports=(3306,),
         negotiates_tls=True,
         handshake_limit=HandshakeLimit(
@@ -48,7 +51,7 @@ SERVICES = (
         probe="postgresql.probe",
         aliases=(
             *("postgres", "pg", "pgsql", "psql", "ecto", "postgis", "pgx", "pgx5", "pgmq"),
-            *("timescale", "timescaledb", "timescalegis"),
+            *("timescale", "timescaledb", "timescalegis", "pdo-pgsql", "pdo_pgsql"),
         ),
         products=("cnpg", "pgbouncer", "pgvector"),
         ports=(5432, 6432),
