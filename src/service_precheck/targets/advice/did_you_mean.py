@@ -228,9 +228,11 @@ def unknown_scheme(address: str) -> InvalidInput:
     advice = (
         "write HOST:PORT to check only the port "
         "(this does not check TLS, credentials or a database), "
-        f"or use one of {', '.join(names)}. For a SQLAlchemy dialect, {extras.dialect_remedy()}"
+        f"or use one of {', '.join(names)}"
     )
-    return InvalidInput(message, advice)
+    if same := foreign_schemes.same_protocol(name):
+        advice = "write {}://HOST:PORT{}".format(*same)
+    return InvalidInput(message, f"{advice}. For a SQLAlchemy dialect, {extras.dialect_remedy()}")
 
 
 def _meant_scheme(name: str, names: tuple[str, ...]) -> str:
