@@ -8,7 +8,7 @@ from service_precheck.catalogue.rows import KnownService
 from service_precheck.connections import dialects
 from service_precheck.connections.connection import Remedy, Unsupported
 from service_precheck.connections.demands import Tls
-from service_precheck.connections.kinds import Format, kind_of
+from service_precheck.connections.kinds import Format, is_dialect, kind_of
 from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.discovery.logins.connection import Server
 from service_precheck.discovery.logins.credentials import LOGIN_RULES
@@ -17,6 +17,7 @@ from service_precheck.discovery.settings.values import shown
 from service_precheck.discovery.settings.words import CATEGORIES, products_in, words_in
 from service_precheck.net.addresses import host_port
 from service_precheck.targets import schemes
+from service_precheck.targets.advice.foreign_schemes import same_protocol
 from service_precheck.targets.inference import NoLogin
 from service_precheck.targets.options.security import LOGIN, PASSWORD_ENV
 from service_precheck.targets.spelling import VARIABLE_NAME
@@ -120,15 +121,19 @@ def way_to_log_in(server: Server, doubt: Unsupported) -> str:
         return f"to log in, write {variable}{_REMEDIES[doubt.unless]}"
     if is_variable and doubt.unless is Remedy.TLS_MODE and service and service.probe:
         return f"to log in, write {_targets_with_tls(variable, service, server.own_mode)}"
-    return f"to log in, write {_whole(server)}"
+    whole = _whole(server)
+    return f"to log in, write {whole}" if whole else ""
 
 
 def _whole(server: Server) -> str:
-    """Return a target that takes nothing from the settings."""
+    """Return a target that takes nothing from the settings, or "" if no scheme can log in."""
     connection, address = server.connections[0], server.addresses[0]
-    path = "/DATABASE" if connection.database else ""
-    target = f"{connection.scheme}://{host_port(address.host, address.port or 0)}{path}{LOGIN}"
-    return f"{target}, with the TLS options that it needs"
+    scheme, option = connection.scheme, "#sentinel=NAME" if connection.is_sentinel else ""
+    if scheme not in schemes.names() and not is_dialect(scheme):
+        scheme, option = same_protocol(scheme) or ("", "")
+    has_database = connection.database or (scheme == "postgresql" and connection.path.strip("/"))
+    place = host_port(address.host, address.port or 0) + ("/DATABASE" if has_database else "")
+    return scheme and f"{scheme}://{place}{option}{LOGIN}, with the TLS options that it needs"
 
 
 def _targets_with_tls(variable: str, service: KnownService, own_mode: Tls) -> str:
