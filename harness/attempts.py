@@ -51,11 +51,16 @@ def built(text: str, variables: dict[str, str]) -> Node:
     return node
 
 
-def guessed(**variables: str) -> Target:
-    """Return the only target that `auto` finds in some variables."""
-    target = built("auto", variables)
+def single(text: str, variables: dict[str, str]) -> Target:
+    """Like `built`, for a text that does not mean a group."""
+    target = built(text, variables)
     assert isinstance(target, Target)
     return target
+
+
+def guessed(**variables: str) -> Target:
+    """Return the only target that `auto` finds in some variables."""
+    return single("auto", variables)
 
 
 def ask_with(text: str, **variables: str) -> Verdict:

@@ -1,9 +1,8 @@
 """For a URL whose scheme the gate lacks, each advice shows a target that the gate accepts."""
 
-import re
-
 import pytest
 
+from harness.attempts import single
 from service_precheck.core.errors import UsageError
 from service_precheck.reading import parse
 from tests.discovery.examples import both, doubt_in, nodes, spelled
@@ -21,7 +20,7 @@ ADVICE = [
 
 def advised(message: str) -> str:
     """Return the target after "write" in a message."""
-    return re.findall(r"write (\S+?)[,.]?(?: |$)", message)[0]
+    return message.partition("write ")[2].split()[0].rstrip(",.")
 
 
 @pytest.mark.parametrize(
@@ -30,10 +29,10 @@ def advised(message: str) -> str:
 )
 def test_the_warning_of_auto(url: str, start: str) -> None:
     """It shows a scheme with the same protocol, and never the password."""
-    (target,) = nodes(f"DATABASE_URL={url}", "auto#login")
+    target = single("auto#login", {"DATABASE_URL": url})
     warning = doubt_in(target)
     assert advised(warning).startswith(start)
-    assert parse(advised(warning)).has_credentials()
+    assert single(advised(warning), {"VARIABLE": "tulip7"}).has_credentials()
     assert "tulip7" not in warning
 
 
@@ -43,14 +42,14 @@ def test_the_error_of_a_target(url: str) -> None:
     for text in ("env(DATABASE_URL)", url.partition("#")[0]):
         with pytest.raises(UsageError) as caught:
             nodes(f"DATABASE_URL={url}", text)
-        target = parse(advised(str(caught.value)).replace("PORT", "1"))
+        target = single(advised(str(caught.value)).replace("PORT", "1"), {})
         assert target.scheme.name in ("postgresql", "redis", "rediss", "kafka")
         assert "tulip7" not in str(caught.value)
 
 
 def test_a_server_without_a_probe() -> None:
     """No target could log in, so the warning shows none."""
-    (target,) = nodes("QUEUE_URL=pulsar://app:tulip7@mq", "auto#login")
+    target = single("auto#login", {"QUEUE_URL": "pulsar://app:tulip7@mq"})
     assert doubt_in(target).endswith("there is no scheme 'pulsar'")
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from harness.attempts import built
+from harness.attempts import single
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.amqp.options import possible_vhosts
 from service_precheck.reading import parse
@@ -56,7 +56,7 @@ def test_errors(url: str, expected_text: str) -> None:
 def test_the_vhosts_that_a_path_may_mean(text: str, path: str, vhosts: list[str]) -> None:
     """Only a slash that is not encoded ends the vhost for Symfony and pika."""
     url = f"amqp://app:tulip7@mq{path}"
-    assert possible_vhosts(built(text.format(url), {"MESSENGER_TRANSPORT_DSN": url})) == vhosts
+    assert possible_vhosts(single(text.format(url), {"MESSENGER_TRANSPORT_DSN": url})) == vhosts
 
 
 @pytest.mark.parametrize(
@@ -71,4 +71,4 @@ def test_a_separate_vhost_is_whole(text: str) -> None:
         "RABBITMQ_PASSWORD": "tulip7",
         "RABBITMQ_VHOST": "shop/eu",
     }
-    assert possible_vhosts(built(text, variables)) == ["shop/eu"]
+    assert possible_vhosts(single(text, variables)) == ["shop/eu"]

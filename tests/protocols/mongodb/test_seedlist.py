@@ -8,7 +8,7 @@ import pytest
 from pymongo.errors import ConfigurationError
 from pymongo.uri_parser import parse_uri
 
-from harness.attempts import built, probe, verdict_on
+from harness.attempts import probe, single, verdict_on
 from harness.names import ScriptedDNS
 from harness.protocols.mongodb.server import Member, primary, secondary
 from harness.tls import TLS, Authority
@@ -187,7 +187,7 @@ def test_another_service_name(names: ScriptedDNS, authority: Authority, text: st
     with Member(tls=TLS(authority.issue())) as server:
         names.add(f"_shop-db._tcp.{NAME}", "SRV", f"0 0 {server.port} a.shop.example.")
         names.add("a.shop.example", "A", "127.0.0.1")
-        target = built(text.format(url), {"MONGO_URL": url})
+        target = single(text.format(url), {"MONGO_URL": url})
         verdict = verdict_on(target, Attempt(clock.monotonic() + 30, shared))
     assert verdict.ready, verdict.seen
     assert driver_accepts(names, url)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.attempts import ask_with, built, verdict_on
+from harness.attempts import ask_with, single, verdict_on
 from harness.sockets import Behaviour, Connection, Server
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.redis.client import encode
@@ -51,7 +51,7 @@ def test_later_attempts_know_the_meaning() -> None:
     first, second = (Attempt(clock.monotonic() + 30, Shared()) for _ in range(2))
     second.states = first.states
     with Server(accepting(AS_USER)) as server:
-        leaf = built(f"redis://{WORD}@{server.address}", {})
+        leaf = single(f"redis://{WORD}@{server.address}", {})
         assert verdict_on(leaf, first).ready
         assert verdict_on(leaf, second).ready
     assert logins_at(server) == 3

@@ -11,12 +11,12 @@ import logging
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-import kombu
+import kombu.connection
 import pika
 import pika.exceptions
 import pytest
 
-from harness.attempts import Ask, ask_with, built, verdict_on
+from harness.attempts import Ask, ask_with, single, verdict_on
 from harness.facts import check_version
 from harness.opening import opened
 from harness.process import Gate, run
@@ -114,14 +114,14 @@ def test_the_first_part_of_the_path(rabbit: RabbitMQ, text: str, path: str) -> N
 def test_the_whole_path(rabbit: RabbitMQ, ask: Ask) -> None:
     """For kombu, a slash is a part of the vhost's name."""
     url = target(rabbit, "/orders/eu")
-    with kombu.Connection(url) as connection:
+    with kombu.connection.Connection(url) as connection:  # type: ignore[no-untyped-call]
         assert connection.connect().virtual_host == "orders/eu"
     assert "opens vhost orders/eu for app" in ask(url).seen
 
 
 def test_a_missing_vhost_is_tried_once(rabbit: RabbitMQ) -> None:
     """Otherwise, a monitor would fill the broker's log with errors."""
-    leaf = built(target(rabbit, "/%2f/once"), {})
+    leaf = single(target(rabbit, "/%2f/once"), {})
     first, second = (Attempt(clock.monotonic() + 30, Shared()) for _ in range(2))
     second.states = first.states
     assert verdict_on(leaf, first).ready

@@ -574,8 +574,7 @@ def test_the_role_of_a_sentinel(make: type[Sentinel], enter: Enter, ask: Ask) ->
     """Redis reports it as `redis_mode`, and Valkey as `server_mode`."""
     primary = enter(Redis())
     sentinel = enter(make(primary))
-    driver = SentinelClient([("127.0.0.1", sentinel.port)])
-    assert driver.discover_master(NAME) == ("127.0.0.1", primary.port)
+    assert sentinel.tell("ROLE") == ["sentinel", [NAME]]
     url = f"sentinel://:tulip7@{sentinel.place}"
     for text in ("auto#login", "env(CELERY_BROKER_URL)", url, f"{url}#sentinel={NAME}"):
         assert ask_with(text, CELERY_BROKER_URL=url).ready
