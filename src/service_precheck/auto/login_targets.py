@@ -312,6 +312,7 @@ def _logging_in(
             no_login=None if names_password(written) else no_login,
             tls_settings=tuple(map(shown, found.sources.tls)),
             empty_password="" if names_password(written) else shown(found.sources.empty_password),
+            user_may_be_password=_has_one_word(found) and not written.has(USER),
         )
         try:
             nodes.append(validate(_targets(connection, written, inference)))
@@ -323,6 +324,14 @@ def _logging_in(
     if errors and not (nodes and is_one_enough):
         raise errors[0]
     return _any_of(nodes)
+
+
+def _has_one_word(connection: Connection) -> bool:
+    """Return True for `redis://WORD@cache`, whose word is a password for some drivers."""
+    sources = connection.sources
+    has_own_user = bool(connection.user) and not sources.user
+    has_own_password = bool(connection.password) and sources.password in sources.address
+    return connection.scheme in ("redis", "rediss") and has_own_user and not has_own_password
 
 
 def _outranked(connection: Connection, written: Target, request: Request) -> Connection:

@@ -161,10 +161,11 @@ def _target(target: Target, files: Files) -> Iterator[str]:
 def _parts(target: Target) -> Iterator[str]:
     """Yield the parts of a target without its secrets."""
     yield f"scheme {target.scheme.name}"
+    user = "***" if target.user_may_be_token() else target.user
     if target.password:
-        yield f"user {target.user} with a password" if target.user else "a password without a user"
-    elif target.user:
-        yield f"user {'***' if target.user_may_be_token() else target.user}"
+        yield f"user {user} with a password" if user else "a password without a user"
+    elif user:
+        yield f"user {user}"
     if len(target.hosts) > 1:
         yield f"hosts {target.where()}"
     elif target.host:

@@ -41,6 +41,7 @@ class Inference(NamedTuple):
     no_login: set if the target has no credentials.
     tls_settings: the names of the separate settings for TLS.
     empty_password: the name of the setting for the password, if it is empty.
+    user_may_be_password: True for `redis://WORD@cache`, even beside a separate password.
     """
 
     settings: tuple[str, ...] = ()
@@ -50,3 +51,4 @@ class Inference(NamedTuple):
     no_login: NoLogin | None = None
     tls_settings: tuple[str, ...] = ()
     empty_password: str = ""
+    user_may_be_password: bool = False

@@ -355,6 +355,8 @@ class Target(Immutable):
 
     def user_may_be_token(self) -> bool:
         """Return True if the user before the host may be a secret."""
+        if self.inference and self.inference.user_may_be_password:
+            return bool(self.user)
         return bool(self.user) and self.scheme.token_as_user and not self.has_password()
 
     def where(self) -> str:
@@ -422,11 +424,8 @@ class Target(Immutable):
         return f"{url}?{query}" if query else url
 
     def _masked_userinfo(self) -> str:
-        if self.password:
-            return written_userinfo(self.user, "***")
-        if self.user_may_be_token():
-            return written_userinfo("***", "")
-        return written_userinfo(self.user, "")
+        user = "***" if self.user_may_be_token() else self.user
+        return written_userinfo(user, "***" if self.password else "")
 
     def _spell_options(self, given: Given, *, masked: bool) -> str:
         spelled = ""

@@ -119,10 +119,6 @@ def supplement(index: ServerIndex, address: Key, own: Connection) -> Supplement:
     login = _or_libpq_password(partners.login(), own, index.settings)
     if service.name == "redis" and own.user and not has_password:
         has_password = not login.password_source
-        if login.password.reveal() == own.user:
-            # The output would show the password as the user.
-            problem = f"the user in {shown(address.name)} is also the password"
-            login = login._replace(doubts=(*login.doubts, doubt(problem)))
     password_source = login.password_source or (address.name if has_password else "")
     database = partners.database(has_own_password=password_source == address.name)
     auth_source, sentinels = partners.auth_source(), partners.sentinels()
