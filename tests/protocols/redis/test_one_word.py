@@ -3,6 +3,7 @@
 import pytest
 
 from harness.attempts import ask_with, single, verdict_on
+from harness.process import call
 from harness.sockets import Behaviour, Connection, Server
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.redis.client import encode
@@ -57,12 +58,39 @@ def test_later_attempts_know_the_meaning() -> None:
     assert logins_at(server) == 3
 
 
-@pytest.mark.parametrize(
-    "setting", ["REDIS_SSL_CIPHERS=HIGH", "CACHE_REDIS_TLS=true", "REDIS_PASSWORD=tulip7"]
-)
+@pytest.mark.parametrize("setting", ["REDIS_SSL_CIPHERS=HIGH", "CACHE_REDIS_TLS=true"])
 def test_doubts_apply_to_the_word(setting: str) -> None:
-    """The gate withholds it if TLS may be required, or if the output would show it as a user."""
+    """The gate withholds it if TLS may be required."""
     for (target,) in both(f"REDIS_URL=redis://tulip7@cache | {setting}"):
         assert not target.has_credentials()
         assert doubt_in(target)
         assert "tulip7" not in f"{target} {doubt_in(target)}"
+
+
+@pytest.mark.parametrize("text", ["auto#login", "env(REDIS_URL)"])
+@pytest.mark.parametrize(
+    ("password", "login", "count"),
+    [
+        ("kettle", encode(("AUTH", WORD, "kettle")), 1),
+        ("stale", AS_PASSWORD, 2),
+        (WORD, AS_PASSWORD, 1),
+        (WORD, encode(("AUTH", WORD, WORD)), 2),
+    ],
+)
+def test_beside_a_separate_password(text: str, password: str, login: bytes, count: int) -> None:
+    """A driver may ignore that variable, so the word can still be the password."""
+    with Server(accepting(login)) as server:
+        variables = {"REDIS_URL": f"redis://{WORD}@{server.address}", "REDIS_PASSWORD": password}
+        verdict = ask_with(text, **variables)
+    assert verdict.ready
+    assert logins_at(server) == count
+    target = single(text, variables)
+    assert WORD not in f"{verdict.seen} {target} {target.short_name(with_port=True)}"
+
+
+def test_explain_masks_the_word() -> None:
+    """Its list of a target's parts shows other users."""
+    variables = {"REDIS_URL": f"redis://{WORD}@127.0.0.1", "REDIS_PASSWORD": "stale"}
+    done = call("explain", "env(REDIS_URL)", env=variables)
+    assert "user *** with a password" in done.stdout
+    assert WORD not in done.stdout + done.stderr

@@ -78,7 +78,7 @@ def _has_login(target: Target) -> bool:
 
 
 def _has_one_word(target: Target) -> bool:
-    """Return True for `redis://WORD@cache`, unless an option supplies the user or the password."""
+    """Return True for `redis://WORD@cache`, unless an option shows what the word is."""
     return target.user_may_be_token() and not target.has(USER)
 
 
@@ -87,27 +87,33 @@ def _shown_user(target: Target) -> str:
     return "" if _has_one_word(target) else target.login_user
 
 
-class _Word:
-    """The meaning of the word in `redis://WORD@cache` that the server has accepted last."""
+class _LastLogin:
+    """The user that the server has accepted last, "" for only a password, or None."""
 
-    is_user = False
+    user: str | None = None
 
 
 def _log_in(target: Target, client: Client) -> str:
+    word, password = target.user, credentials.password(target)
     if not _has_one_word(target):
-        return client.log_in(target.login_user, credentials.password(target))
-    word, refusals = client.stream.attempt.state(_Word), []
-    # The password comes first, because the server's ACL LOG shows the name of a refused user.
-    for is_user in (word.is_user, not word.is_user):
+        return client.log_in(target.login_user, password)
+    # The server's ACL LOG shows the name of a refused user. So the word is first a password, unless
+    # the settings have another one.
+    logins = [("", word), (word, password)]
+    if password not in ("", word):
+        logins.reverse()
+    last, refusals = client.stream.attempt.state(_LastLogin), []
+    for user, secret in sorted(logins, key=lambda login: login[0] != last.user):
         try:
-            proof = client.log_in(target.user, "") if is_user else client.log_in("", target.user)
+            proof = client.log_in(user, secret)
         except ServerError as error:
             refusals.append(error)
-            if error.code != "WRONGPASS":
+            # Before version 6, Redis rejects a user with another error.
+            if error.code not in ("WRONGPASS", "ERR"):
                 break
         else:
-            word.is_user = is_user
-            return "accepts the user without a password" if is_user else proof
+            last.user = user
+            return "accepts the login" if user else proof
     raise refusals[0]
 
 
