@@ -21,7 +21,8 @@ from harness.process import need
 from service_precheck.reading import parse
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
-from tools.servers import maven
+from tools.servers import maven, npm
+from tools.servers.paths import cache
 
 PASSWORD = "kettle of+fish"
 
@@ -42,6 +43,19 @@ def java(urls: list[str]) -> dict[str, bool]:
     lines = done.stdout.splitlines()
     assert len(lines) == len(urls), done.stderr
     return {url: line == "ready" for url, line in zip(urls, lines, strict=True)}
+
+
+def node_postgres_works(url: str) -> bool:
+    """Return True if node-postgres can log in."""
+    if not npm.folder().exists():
+        pytest.skip("needs node-postgres (python -m tools.install services)")
+    script = (
+        "const client = new (require('pg').Client)(process.argv[1]);"
+        "client.connect().then(() => 'ready', String).then(console.log).then(() => client.end())"
+    )
+    words = [str(cache() / "bin/node"), "-e", script, url]
+    done = subprocess.run(words, capture_output=True, text=True, cwd=npm.folder(), check=True)
+    return done.stdout == "ready\n"
 
 
 def sqlalchemy_works(url: str) -> bool:

@@ -75,6 +75,22 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
     assert parse(url) == parse(same)
 
 
+@pytest.mark.parametrize(
+    ("query", "options"),
+    [
+        ("options=-c+search_path%3Dshop", "#options=-c search_path=shop"),
+        ("options=-ca%3D1+-cb%3DGMT%2B3", "#options=-ca=1 -cb=GMT+3"),
+        ("options=--a%3D1+--b%3Dread%5C+committed", r"#options=--a=1 --b=read\ committed"),
+        ("options=-c%20timezone%3DGMT+3", "#options=-c timezone=GMT+3"),
+        ("options=-c+a%3D1&sslrootcert=/a+b", "#tls=require#ca=/a+b#options=-c a=1"),
+        ("search_path=shop,+public", "#search-path=shop,%20public"),
+    ],
+)
+def test_a_plus_in_the_query(query: str, options: str) -> None:
+    """It is a space, except where the URL also works with libpq, which keeps it."""
+    assert parse(f"{ONE}?{query}") == parse(ONE + options)
+
+
 def test_a_url_without_a_login() -> None:
     """The gate cannot check the database then, and says so."""
     for url in ("jdbc:postgresql://db/shop", "host=db dbname=shop"):

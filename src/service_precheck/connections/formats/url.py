@@ -47,7 +47,7 @@ def split(text: Text, kind: Kind) -> Parts:
         text = text.replace("+", " ")
     url = cut(text, kind)
     user, password = url.userinfo.cut(":")
-    query = url.query.replace("+", " ") if kind.service == "redis" else url.query
+    query = _with_spaces(url.query, kind)
     return Parts(
         kind,
         hosts=tuple(filter(None, url.hosts.joined().split(","))),
@@ -60,6 +60,30 @@ def split(text: Text, kind: Kind) -> Parts:
         problems=credentials.problems(url.userinfo.outline, kind) + query_problems(query, kind),
         notes=credentials.notes(url.userinfo.outline, kind),
     )
+
+
+def _with_spaces(query: Text, kind: Kind) -> Text:
+    """Return a query with a space in place of each + that its driver reads as one.
+
+    SQLAlchemy, asyncpg, node-postgres and Prisma decode a query like a form, but libpq does not.
+    """
+    is_sql_url = kind.format is Format.URL and kind.service in ("mysql", "postgresql")
+    if kind.service == "redis" or (is_sql_url and kind.driver):
+        return query.replace("+", " ")
+    if not is_sql_url:
+        return query
+    pairs = query.split("(?=&)")
+    return Text.join(
+        [pair.replace("+", " ") if _is_not_for_libpq(pair.outline) else pair for pair in pairs]
+    )
+
+
+def _is_not_for_libpq(pair: str) -> bool:
+    """Return True for a parameter that libpq lacks, and for options that fail with a literal +."""
+    name, _, value = pair.removeprefix("&").partition("=")
+    if name == "options":
+        return bool(re.search(r"^(-\w)?\+|\+(-|%2[Dd]|$)", value))
+    return name.lower() in ("search_path", "currentschema", "schema")
 
 
 def _without_mode(text: Text) -> tuple[str, Text]:

@@ -56,6 +56,7 @@ AT = "app:kettle%20of%2Bfish@"
 PYTHON = {
     f"mysql+pymysql://{AT}{{up}}/shop?charset=utf8mb4": True,
     "mysql+pymysql://app:kettle+of%2Bfish@{up}/shop": False,
+    f"mysql+pymysql://{{up}}/shop?{LOGIN}": True,
     f"mysql+pymysql://{AT}{{down}}/shop": False,
     f"mysql+pymysql://{AT}/shop?unix_socket={{socket}}": True,
     f"mysql+pymysql://{AT}{{up}}/shop?ssl_ca={{ca}}": True,

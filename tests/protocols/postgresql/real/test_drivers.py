@@ -9,7 +9,7 @@ import pytest
 from harness.attempts import Ask
 from harness.protocols.postgresql.server import HBA, PostgreSQL, works
 from harness.tls import Authority
-from tests.protocols.databases import PASSWORD, java, opens, sqlalchemy_works
+from tests.protocols.databases import PASSWORD, java, node_postgres_works, opens, sqlalchemy_works
 
 pytestmark = pytest.mark.xdist_group("postgresql")
 
@@ -48,6 +48,9 @@ PYTHON = {
     f"postgresql+psycopg://{AT}/shop?host={{socket}}&port={{port}}": True,
     f"postgresql+psycopg://{AT}{{up}}/shop?sslmode=require&sslrootcert={{ca}}": True,
     f"postgresql+psycopg://{AT}{{up}}/shop?sslmode=require&sslrootcert={{other}}": False,
+    f"postgresql+psycopg://{AT}{{up}}/shop?options=-c+search_path%3Dshop": True,
+    f"postgresql+psycopg://{AT}{{up}}/shop?options=-c+role%3Dnobody_yet": False,
+    f"postgresql+psycopg://{{up}}/shop?{LOGIN}": True,
     f"postgresql+asyncpg://{AT}{{up}}/shop?ssl=require": True,
     f"postgresql+asyncpg://{AT}{{plain}}/shop?ssl=require": False,
     f"postgresql+asyncpg://{AT}{{up}}/nosuch": False,
@@ -71,6 +74,8 @@ LIBPQ = {
     f"postgresql://{AT}{{down}}/shop?port={{port}}": True,
     f"postgresql://{AT}{{up}}/shop?options=-c%20role%3Dnobody_yet": False,
     f"postgresql://{AT}{{up}}/shop?options=-c%20search_path%3Dshop,public": True,
+    f"postgresql://{AT}{{up}}/shop?options=-c%20timezone%3DGMT+3": True,
+    f"postgresql://{{up}}/shop?{LOGIN}": False,
     f"postgresql://{AT}{{up}}/shop?options=-cdefault_transaction_read_only%3Don"
     "&target_session_attrs=read-write": False,
     "postgresql:///shop?host=127.0.0.1&port={port}&user=app&password=kettle%20of%2Bfish": True,
@@ -124,6 +129,20 @@ def test_libpq(text: str, places: dict[str, object], ask: Ask) -> None:
     """libpq decides in the same way, for URLs and for connection strings."""
     url = text.format(**places)
     assert works(url) == opens(url, ask) == LIBPQ[text]
+
+
+@pytest.mark.parametrize(
+    ("options", "is_valid"),
+    [
+        ("-c+search_path%3Dshop", True),
+        ("-csearch_path%3Dshop+-ctimezone%3DGMT%2B3", True),
+        ("-c+role%3Dnobody_yet", False),
+    ],
+)
+def test_node_postgres(options: str, is_valid: bool, places: dict[str, object], ask: Ask) -> None:
+    """Its URLs look like those of libpq, but a + is a space."""
+    url = f"postgresql://{AT}{places['up']}/shop?options={options}"
+    assert node_postgres_works(url) == opens(url, ask) == is_valid
 
 
 @pytest.mark.parametrize("parameter", ["currentSchema", "schema", "options=-csearch_path"])
