@@ -60,6 +60,15 @@ ONE = "postgresql://app@db/shop"
             "postgresql://db/shop#user=a#password-file=/p",
         ),
         ("r2dbc:pool:postgresql://app@db/shop?sslMode=require", f"{ONE}#insecure"),
+        (f"{ONE}?target_session_attrs=read-write", f"{ONE}#role=primary"),
+        (f"{ONE}?target_session_attrs=read-only", f"{ONE}#role=read-only"),
+        (f"{ONE}?target_session_attrs=primary", f"{ONE}#role=not-standby"),
+        (f"{ONE}?target_session_attrs=standby", f"{ONE}#role=replica"),
+        ("jdbc:postgresql://db/shop?user=app&targetServerType=secondary", f"{ONE}#role=read-only"),
+        (
+            "dotnet:postgresql:Host=db;Uid=app;Database=shop;Target Session Attributes=Primary",
+            f"{ONE}#role=not-standby",
+        ),
         ("r2dbcs:postgresql://app@db/shop", f"{ONE}#tls=require"),
         (
             "jdbc:postgresql://a,b:1/shop?user=app&targetServerType=primary#name=x",

@@ -38,8 +38,7 @@ _MYSQL_MODES = {
 }
 _ROLES = {
     **dict.fromkeys(("any", "prefer-primary", "prefer-standby"), "any"),
-    **dict.fromkeys(("primary", "read-write"), "primary"),
-    **dict.fromkeys(("standby", "read-only"), "standby"),
+    **{role: role for role in ("primary", "read-write", "standby", "read-only")},
 }
 _MYSQL_TRANSPORTS = ("socket", "sockets", "tcp", "unix", "unixsocket")
 # `tcp:HOST\INSTANCE,PORT`. Only the host is required.

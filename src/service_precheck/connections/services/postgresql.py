@@ -16,13 +16,22 @@ from service_precheck.core.text import percent_decoded
 
 from .postgresql_security import take_demands
 
-# The role for each value of `target_session_attrs` (libpq) and `targetServerType` (pgJDBC).
-_ROLES = {
+# The role for each value of two parameters. For `primary`, libpq asks only whether the server is a
+# standby, and pgJDBC only whether the session is read-only.
+_LIBPQ_ROLES = {
     "any": "",
-    **dict.fromkeys(("read-write", "primary", "master"), "primary"),
-    **dict.fromkeys(("read-only", "standby", "secondary", "slave"), "replica"),
-    **dict.fromkeys(("prefer-standby", "preferprimary", "prefersecondary", "preferslave"), ""),
+    "read-write": "primary",
+    "read-only": "read-only",
+    "primary": "not-standby",
+    "standby": "replica",
+    "prefer-standby": "",
 }
+_PGJDBC_ROLES = {
+    **dict.fromkeys(("any", "preferprimary", "prefersecondary", "preferslave"), ""),
+    **dict.fromkeys(("primary", "master"), "primary"),
+    **dict.fromkeys(("secondary", "slave"), "read-only"),
+}
+_ROLES = {"target_session_attrs": _LIBPQ_ROLES, "targetServerType": _PGJDBC_ROLES}
 # These parameters do not change whether a server is ready, so the gate ignores them. The case of
 # the names does not matter.
 # fmt: off
@@ -135,10 +144,10 @@ def _paired(names: str, ports: str) -> tuple[Host, ...]:
 
 def _take_role(given: Parameters, *, has_user: bool) -> str:
     roles = []
-    for name in ("target_session_attrs", "targetServerType"):
-        role = _ROLES.get(given.pop(name.lower(), "any").lower())
+    for name, known in _ROLES.items():
+        role = known.get(given.pop(name.lower(), "any").lower())
         if role is None:
-            given.reject(f"the value of ?{name}= is unknown", f"use one of {', '.join(_ROLES)}")
+            given.reject(f"the value of ?{name}= is unknown", f"use one of {', '.join(known)}")
         elif role:
             roles.append(role)
             if not has_user:

@@ -60,7 +60,11 @@ CHANNEL_BINDING = Option(
     False,
 )
 OPTIONS = (
-    ROLE,
+    ROLE.replace(
+        kind=choice("primary", "replica", "read-only", "not-standby"),
+        meaning=f"{ROLE.meaning}; read-only: it rejects writes, even as a primary; "
+        "not-standby: it is a primary, even if it rejects writes",
+    ),
     MAX_LAG,
     DATABASE,
     TABLE,

@@ -16,6 +16,13 @@ from .quoting import EQUALS, identifier
 
 # A century in seconds. No real lag is longer.
 _CENTURY_SECONDS = 3.2e9
+_PROVEN = {
+    "": "answers queries",
+    "primary": "takes writes",
+    "replica": "serves reads",
+    "read-only": "serves only reads",
+    "not-standby": "is a primary",
+}
 _IN_RECOVERY = "pg_catalog.pg_is_in_recovery()"
 # This is NULL if a receiver runs, but the user may not see its status. A running receiver proves
 # nothing: it also stays connected to a primary whose timeline it cannot follow.
@@ -53,16 +60,16 @@ def check(spec: Spec, peer: str, row: Row) -> str:
         seen = f"{peer} does not report whether it is a standby, or whether it is read-only"
         raise blocked(Cause.PROTOCOL, seen)
     standby = recovery == "t"
-    if spec.role == "primary" and standby:
+    if spec.role in ("primary", "not-standby") and standby:
         raise blocked(Cause.READ_ONLY, f"{peer} is a standby, not the primary")
     if spec.role == "primary" and read_only == "on":
         seen = f"{peer} rejects writes: default_transaction_read_only is on"
         raise blocked(Cause.READ_ONLY, seen)
     if spec.role == "replica" and not standby:
         raise blocked(Cause.NOT_READY, f"{peer} is a primary, not a standby")
-    proven = [
-        {"primary": "takes writes", "replica": "serves reads", "": "answers queries"}[spec.role]
-    ]
+    if spec.role == "read-only" and read_only == "off":
+        raise blocked(Cause.NOT_READY, f"{peer} takes writes, so it is not read-only")
+    proven = [_PROVEN[spec.role]]
     if spec.max_lag is not None and standby:
         proven.append(_check_lag(spec.max_lag, spec.user, peer, lag, receives))
     return ", ".join(proven)

@@ -25,6 +25,8 @@ JAVA = {
     f"jdbc:postgresql://{{standby}},{{up}}/shop?{LOGIN}&targetServerType=primary": True,
     f"jdbc:postgresql://{{standby}}/shop?{LOGIN}&targetServerType=preferSecondary": True,
     f"jdbc:postgresql://{{up}}/shop?{LOGIN}&targetServerType=secondary": False,
+    f"jdbc:postgresql://{{up}}/archive?{LOGIN}&targetServerType=secondary": True,
+    f"jdbc:postgresql://{{up}}/archive?{LOGIN}&targetServerType=primary": False,
     f"jdbc:postgresql://{{up}}/shop?{LOGIN}&ssl=true": False,
     f"jdbc:postgresql://{{up}}/shop?{LOGIN}&ssl=true&sslrootcert={{ca}}": True,
     f"jdbc:postgresql://{{up}}/shop?{LOGIN}&ssl=true&sslrootcert={{other}}": False,
@@ -84,7 +86,7 @@ LIBPQ = {
 
 @pytest.fixture(scope="module")
 def places(authority: Authority) -> Iterator[dict[str, object]]:
-    """A primary, its standby, and a server without TLS."""
+    """A primary, its standby, and a server without TLS. The database `archive` is read-only."""
     role = f"CREATE ROLE app LOGIN PASSWORD '{PASSWORD}'"
     with (
         PostgreSQL(hba=HBA, authority=authority) as server,
@@ -95,6 +97,8 @@ def places(authority: Authority) -> Iterator[dict[str, object]]:
         for database in (server, plain):
             database.sql(role)
             database.sql("CREATE DATABASE shop")
+        server.sql("CREATE DATABASE archive")
+        server.sql("ALTER DATABASE archive SET default_transaction_read_only = on")
         standby.wait_until(
             lambda: bool(standby.sql("SELECT 1 FROM pg_database WHERE datname='shop'"))
         )
@@ -129,6 +133,23 @@ def test_libpq(text: str, places: dict[str, object], ask: Ask) -> None:
     """libpq decides in the same way, for URLs and for connection strings."""
     url = text.format(**places)
     assert works(url) == opens(url, ask) == LIBPQ[text]
+
+
+@pytest.mark.parametrize(
+    ("place", "accepted"),
+    [
+        ("{up}/shop", {"read-write", "primary"}),
+        ("{up}/archive", {"read-only", "primary"}),
+        ("{standby}/shop", {"read-only", "standby"}),
+    ],
+)
+def test_target_session_attrs(
+    place: str, accepted: set[str], places: dict[str, object], ask: Ask
+) -> None:
+    """For libpq, a primary can be read-only without being a standby."""
+    for value in ("read-write", "read-only", "primary", "standby"):
+        url = f"postgresql://{AT}{place.format(**places)}?target_session_attrs={value}"
+        assert works(url) == opens(url, ask) == (value in accepted), value
 
 
 @pytest.mark.parametrize(
