@@ -8,6 +8,7 @@ Each string is read once, in three steps. `reader.read` takes them:
 |---|---|
 | `text` | which characters of a string are syntax, and which came from a variable |
 | `kinds` | which format a string has, and which service it is for |
+| `connectors` | which schemes and parameters make a driver ignore the host |
 | `formats/` | where the credentials, the hosts and the parameters are, and how to decode them |
 | `services/` | what the parameters mean to the drivers of one service |
 | `connection` | the result |

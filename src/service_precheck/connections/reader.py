@@ -6,6 +6,7 @@ from importlib import import_module
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.core.secret_names import is_secret, password_start
 
+from . import connectors
 from .connection import Connection, Unsupported
 from .formats import url
 from .formats.parts import Parts
@@ -41,6 +42,7 @@ def read(text: Text, environment: Mapping[str, str]) -> Connection:
     Raises UsageError if it is unclear which hosts the string names.
     """
     _check_printable(text)
+    connectors.reject_scheme(text.outline)
     kind = kind_of(text.outline)
     if kind.scheme == "nats" and len(urls := text.split(", *(?=nats://)")) > 1:
         from .services import nats  # noqa: PLC0415 rarely needed
@@ -97,6 +99,7 @@ def _check_printable(text: Text) -> None:
 
 def interpret(parts: Parts, environment: Mapping[str, str]) -> Connection:
     """Return what the parts of a string mean to its service. Raises UsageError as `read` does."""
+    connectors.reject_parameters(parts)
     name = "dotnet" if parts.kind.format in _DOTNET else parts.kind.service
     module = import_module(f".services.{name}", __package__)
     problems = parts.problems

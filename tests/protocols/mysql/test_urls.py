@@ -44,6 +44,8 @@ ONE = "mysql://app:pw@db/shop"
             "mysql:///?unix_socket=/var/run/mysqld/mysqld.sock",
             "mysql://localhost#unix-socket=/var/run/mysqld/mysqld.sock",
         ),
+        (f"{ONE}?socketPath=/run/s", "mysql://app:pw@localhost/shop#unix-socket=/run/s"),
+        (f"{ONE}?socket=(/run/s)", "mysql://app:pw@localhost/shop#unix-socket=/run/s"),
         ("mysql:host=db;port=3307;dbname=shop#user=app", "mysql://db:3307/shop#user=app"),
         ('mysql://app:pw@db/shop?ssl={"rejectUnauthorized":true}', f"{ONE}#tls=require"),
         ('mysql://app:pw@db/shop?ssl={"rejectUnauthorized":false}', f"{ONE}#insecure"),

@@ -69,6 +69,10 @@ ONE = "postgresql://app@db/shop"
             "dotnet:postgresql:Host=db;Uid=app;Database=shop;Target Session Attributes=Primary",
             f"{ONE}#role=not-standby",
         ),
+        (
+            "postgresql+pg8000://app@db/shop?unix_sock=/run/.s.PGSQL.1",
+            "postgresql://app@localhost/shop#unix-socket=/run/.s.PGSQL.1",
+        ),
         ("r2dbcs:postgresql://app@db/shop", f"{ONE}#tls=require"),
         (
             "jdbc:postgresql://a,b:1/shop?user=app&targetServerType=primary#name=x",

@@ -52,7 +52,8 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         given.reject("the scheme cannot turn TLS on", "write mysql://HOST#tls=require")
     if any(given[plain(name)] != value for name, value in parts.parameters):
         given.reject("a parameter appears twice, with different values", "keep one of them")
-    socket = given.take("unixsocket", "socket", "localsocket")
+    # Prisma allows parentheses around the path.
+    socket = given.take("unixsocket", "socket", "localsocket", "socketpath").strip("()")
     hosts = _take_hosts(parts, given, is_socket=bool(socket))
     failover = Failover.ANY
     if parts.mode == "replication":

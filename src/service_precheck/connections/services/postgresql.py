@@ -112,6 +112,9 @@ def _take_hosts(parts: Parts, given: Parameters) -> tuple[tuple[Host, ...], str,
     names = ",".join(value for name, value in parts.parameters if name == "host" and value)
     # A socket's folder is encoded there: `postgresql://%2Frun%2Fpostgresql:5433/shop`.
     names = names or ",".join(percent_decoded(host) for host, _ in before_path)
+    # pg8000, Ecto and R2DBC have parameters of their own for a socket.
+    if (path := given.take("unix_sock", "socket", "socket_dir")).startswith("/"):
+        names = path
     ports = given.pop("port", "") or ",".join(port for _, port in before_path)
     addresses = given.pop("hostaddr", "")
     server_name = names if addresses and "," not in addresses else ""

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from service_precheck.catalogue.lookup import default_port, service_named, tls_schemes
 from service_precheck.catalogue.rows import KnownService
-from service_precheck.connections import reader
+from service_precheck.connections import connectors, reader
 from service_precheck.connections.connection import Connection
 from service_precheck.connections.demands import Tls
 from service_precheck.connections.formats.credentials import FOR_EACH_HOST, is_cut_password
@@ -27,9 +27,11 @@ from service_precheck.net.addresses import is_address, is_name, one_spelling
 MAX_ALTERNATIVES = 10
 UNREADABLE = "it is not an address that the gate can read"
 UNEXPANDED = "it has a placeholder that the gate cannot replace"
+# These parameters of a database's URL replace its host or its port.
+_OTHER_PLACE = "|".join(("host", "port", r"\w*socket(path)?", *connectors.PARAMETERS))
 # In `db:3306/shop?a=b`, these parameters would replace the server or the login.
 _OTHER_LOGIN = (
-    r"(?i)[?&;](host(addr|name)?|server(name)?|addr(ess)?|service|\w*socket|port(number)?"
+    rf"(?i)[?&;]({_OTHER_PLACE}|host(addr|name)|server(name)?|addr(ess)?|service|portnumber"
     r"|user(name)?|uid|pass\w*|pwd)="
 )
 _SOCKET = "it names a Unix socket"
@@ -164,7 +166,9 @@ def _leading_url(text: str) -> str:
     url, *rest = re.split(r'[\s"]', text, maxsplit=1)
     authority = re.split("[/?;]", url.partition("://")[2])[0]
     if re.match(_JDBC_WITHOUT_USERINFO, url):
-        url = url.partition("?")[0]
+        address, _, query = url.partition("?")
+        kept = [pair for pair in query.split("&") if re.match(f"(?i)({_OTHER_PLACE})=", pair)]
+        url = f"{address}?{'&'.join(kept)}".removesuffix("?")
     elif text.count("@") == 1 and "@" not in url and is_cut_password(authority):
         # The password contains a space or a quote, as in `redis://app:ab cd@cache`.
         start, at, end = text.partition("@")
@@ -183,7 +187,7 @@ def _in_url(text: str) -> list[Address]:
         # Some drivers for Java write their properties after a semicolon.
         url = url.partition(";")[0]
     may_be_server = kind.service or kind.scheme in GENERAL_SCHEMES or _service(kind.scheme)
-    return _in_string(url) if may_be_server else []
+    return _in_string(url) if may_be_server or kind.scheme == "prisma" else []
 
 
 def has_backing_scheme(value: str) -> bool:
@@ -200,6 +204,8 @@ def _in_string(text: str) -> list[Address]:
     try:
         connection = reader.read(Text(text), {})
         readings = reader.readings_of(Text(text), {})
+    except connectors.IgnoredHost as error:
+        raise Skip(error.errors[0].problem) from None
     except UsageError:
         raise _unreadable(text) from None
     if connection.socket:

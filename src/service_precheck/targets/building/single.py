@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping, Sequence
 
-from service_precheck.connections import reader
+from service_precheck.connections import connectors, reader
 from service_precheck.connections.connection import Connection
 from service_precheck.connections.formats import url
 from service_precheck.connections.kinds import (
@@ -115,6 +115,7 @@ def _read(
     variables: Variables,
     environment: Mapping[str, str],
 ) -> Node:
+    connectors.reject_scheme(address.outline)
     kind = kind_of(address.outline)
     if is_sqlite(address.outline) and not any(name in ("table", "query") for _, name, _ in options):
         # Each framework spells the path in its own way, and only these options need it.
