@@ -3,7 +3,7 @@
 import pytest
 
 from service_precheck.core.errors import UsageError
-from tests.discovery.examples import nodes
+from tests.discovery.examples import PG, both, doubt_in, nodes
 from tests.discovery.test_search import discovered, names
 
 CLOUD_SQL = "cloudSqlInstance=p:r:i&socketFactory=com.google.cloud.sql.postgres.SocketFactory"
@@ -62,3 +62,10 @@ def test_a_written_target_is_an_error(url: str, reason: str) -> None:
 def test_the_host_that_the_driver_uses(query: str, place: str) -> None:
     """These parameters do not hide the server."""
     assert names(discovered(f"DATABASE_URL=jdbc:mysql://db/shop?{query}")) == f"mysql://{place}/"
+
+
+def test_a_skipped_url_still_keeps_a_password_back() -> None:
+    """The application's factory may demand TLS from the server that other settings name."""
+    for (target,) in both(f"{PG} | SHOP_DSN=jdbc:postgresql://db/shop?socketFactory=com.shop.Own"):
+        assert not target.password
+        assert "SHOP_DSN" in doubt_in(target)

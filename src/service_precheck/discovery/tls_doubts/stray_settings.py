@@ -110,6 +110,9 @@ def _assignments_in(index: ServerIndex, key: Key) -> Iterator[_Assignment]:
         yield _Assignment(context, ("tls",), "true")
     for name, text in parameters:
         yield _Assignment(context, key_named(name).words, text)
+        if name.lower() == "socketfactory" and not text.startswith("com.google."):
+            # Unlike Google's connectors, the application's own class may use TLS with the host.
+            yield _Assignment(context, ("tls",), "true")
 
 
 def _split(assignment: _Assignment) -> tuple[Prefix, Prefix]:
