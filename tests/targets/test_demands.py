@@ -17,6 +17,14 @@ FACTORY = "sslfactory=org.postgresql.ssl"
     [
         (f"{PG}?ssl=true", f"{PG}#tls=require"),
         (f"{PG}?requiressl=1", f"{PG}#insecure"),
+        (f"{PG}?sslnegotiation=direct", f"{PG}#insecure#tls-first"),
+        (f"{PG}?sslnegotiation=direct#tls=off", f"{PG}#tls=off"),
+        (f"{PG}?sslnegotiation=postgres", PG),
+        (f"{JDBC}&sslNegotiation=direct&ssl=true", f"{PG}#tls=require#tls-first"),
+        (
+            "Host=db:5432;Uid=app;Database=shop;SSL Mode=Require;SSL Negotiation=Direct",
+            f"{PG}#insecure#tls-first",
+        ),
         (f"{PG}?channel_binding=require#ca=/ca", f"{PG}#channel-binding#ca=/ca"),
         (f"{PG}?sslrootcert=/ca#tls=require", f"{PG}#ca=/ca#tls=require"),
         (f"{PG}?sslcert=/c&sslkey=/k#insecure", f"{PG}#cert=/c#key=/k#insecure"),
@@ -68,6 +76,7 @@ def test_honoured(url: str, same: str) -> None:
         (f"{PG}?sslmode=verify-full&sslcrl=/crl", "?sslcrl="),
         (f"{PG}?channel_binding=required", "?channel_binding="),
         (f"{PG}?channel_binding=require#tls=off", "needs TLS"),
+        (f"{PG}#tls-first", "add #tls=require"),
         (f"{PG}?require_auth=gss", "?require_auth="),
         (f"{PG}?require_auth=md5,!none", "?require_auth="),
         (f"{PG}?service=shop", "?service="),
@@ -119,6 +128,9 @@ def test_rejected(url: str, message: str) -> None:
     [
         ("", {"PGSSLMODE": "disable"}, ""),
         ("", {"PGREQUIRESSL": "1"}, "#insecure"),
+        ("", {"PGSSLNEGOTIATION": "direct"}, ""),
+        ("?sslmode=require", {"PGSSLNEGOTIATION": "direct"}, "#insecure#tls-first"),
+        ("?sslnegotiation=direct", {"PGSSLMODE": "verify-full"}, "#tls=require#tls-first"),
         ("#insecure", {"PGSSLMODE": "verify-full", "PGSSLROOTCERT": "/ca"}, "#insecure"),
         ("#tls=require", {"PGSSLROOTCERT": "/ca"}, "#ca=/ca#tls=require"),
         ("#cert=/c", {"PGSSLMODE": "require"}, "#tls=require#cert=/c"),

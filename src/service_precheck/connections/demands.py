@@ -66,6 +66,7 @@ class Demands(NamedTuple):
     server_name: the name in the certificate, if it is not the host.
     cert, key: the paths of the client's certificate and key. They need at least `Tls.ENCRYPTED`.
     tls_1_3: True if the client refuses TLS 1.2. Only for PostgreSQL and MySQL.
+    tls_first: True if the client starts TLS without asking the server. Only for PostgreSQL.
     channel_binding: True if the login must be bound to the TLS connection. Only for PostgreSQL.
     login_methods: the allowed values of `#require-auth=`, or none for all. Only for PostgreSQL.
     key_retrieval: False if the client refuses an RSA key that the server sends. Only for MySQL.
@@ -78,6 +79,7 @@ class Demands(NamedTuple):
     cert: str = ""
     key: str = ""
     tls_1_3: bool = False
+    tls_first: bool = False
     channel_binding: bool = False
     login_methods: tuple[str, ...] = ()
     key_retrieval: bool = True

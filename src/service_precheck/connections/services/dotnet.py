@@ -87,7 +87,7 @@ def _reword_for_postgresql(given: Parameters) -> None:
         else:
             given["dbname"] = given["user"]
     _choose(given, "sslmode", "SSL Mode", _POSTGRESQL_MODES)
-    is_direct = given.pop("sslnegotiation", "").lower() == "direct"
+    is_direct = given.get("sslnegotiation", "").lower() == "direct"
     if is_direct and given.get("sslmode", "prefer") in ("disable", "allow", "prefer"):
         given.reject("SSL Negotiation=Direct needs TLS", "write SSL Mode=Require or VerifyFull")
     trust = given.pop("trustservercertificate", "").lower()

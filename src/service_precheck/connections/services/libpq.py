@@ -15,6 +15,7 @@ VARIABLES = {
     "sslcert": "PGSSLCERT",
     "sslkey": "PGSSLKEY",
     "sslcertmode": "PGSSLCERTMODE",
+    "sslnegotiation": "PGSSLNEGOTIATION",
     "sslcrl": "PGSSLCRL",
     "sslcrldir": "PGSSLCRLDIR",
     "ssl_min_protocol_version": "PGSSLMINPROTOCOLVERSION",
@@ -71,7 +72,11 @@ def demands(environment: Mapping[str, str], parameters: Mapping[str, str]) -> De
     found = _tls_demands(given)
     if found.tls < Tls.ENCRYPTED and not own.get("sslmode"):
         found = Demands()
+    if own.get("sslnegotiation", "").lower() == "direct" and found.tls is not Tls.OFF:
+        # libpq refuses a weaker mode, and other drivers turn TLS on.
+        found = found.with_more(Demands(Tls.ENCRYPTED))
     return found._replace(
+        tls_first=given["sslnegotiation"].lower() == "direct",
         tls_1_3=given["ssl_min_protocol_version"].lower() == "tlsv1.3",
         channel_binding=given["channel_binding"].lower() == "require",
         login_methods=_login_methods(given["require_auth"]),

@@ -114,6 +114,9 @@ def _for_prisma(own: dict[str, str], sslaccept: str) -> dict[str, str]:
 def _for_pgjdbc(own: dict[str, str], factory: dict[str, str], *, is_jdbc: bool) -> dict[str, str]:
     """Return the parameters as pgJDBC means them, with those that stand for its `sslfactory`."""
     mode = own.get("sslmode", "")
+    if is_jdbc:
+        # pgJDBC does not read PGSSLNEGOTIATION, and older servers would refuse what it asks for.
+        own = {"sslnegotiation": ""} | own
     if is_jdbc and mode and mode not in _VERIFYING:
         # Unlike libpq, pgJDBC ignores the file in these modes.
         own = own | {"sslrootcert": ""}

@@ -86,6 +86,7 @@ class Address(NamedTuple):
     may_be_sql_server: False for a string of .NET that fits just PostgreSQL and MySQL.
     has_path: True if an HTTP URL has a path.
     is_assumed: True if the service is only one of several that the host may run.
+    tls_first: True if a client of PostgreSQL starts TLS without asking the server.
     is_srv: True if the host is the name of MongoDB's SRV record.
     srv_service: the service of that record, if it is not the default.
     partners: the names of the other settings that have shown its port or its service.
@@ -100,6 +101,7 @@ class Address(NamedTuple):
     is_http: bool = False
     has_path: bool = False
     uses_tls: bool = False
+    tls_first: bool = False
     is_srv: bool = False
     srv_service: str = ""
     is_assumed: bool = False
@@ -167,7 +169,8 @@ def _leading_url(text: str) -> str:
     authority = re.split("[/?;]", url.partition("://")[2])[0]
     if re.match(_JDBC_WITHOUT_USERINFO, url):
         address, _, query = url.partition("?")
-        kept = [pair for pair in query.split("&") if re.match(f"(?i)({_OTHER_PLACE})=", pair)]
+        way_to_server = f"(?i)({_OTHER_PLACE}|sslnegotiation)="
+        kept = [pair for pair in query.split("&") if re.match(way_to_server, pair)]
         url = f"{address}?{'&'.join(kept)}".removesuffix("?")
     elif text.count("@") == 1 and "@" not in url and is_cut_password(authority):
         # The password contains a space or a quote, as in `redis://app:ab cd@cache`.
@@ -228,6 +231,7 @@ def _in_string(text: str) -> list[Address]:
             is_http=scheme in _WEB,
             has_path=connection.path.strip("/") != "" or bool(connection.query),
             uses_tls=demands_tls or scheme in (*_TLS_TRANSPORTS, *tls_schemes()),
+            tls_first=demands_tls and connection.demands.tls_first,
             is_srv=connection.is_srv,
             srv_service=connection.srv_service,
         )

@@ -59,6 +59,9 @@ CHANNEL_BINDING = Option(
     "log in only with SCRAM-SHA-256-PLUS, which proves that nobody intercepts TLS",
     False,
 )
+TLS_FIRST = Option(
+    "tls-first", FLAG, "start TLS without asking the server, as sslnegotiation=direct does", False
+)
 OPTIONS = (
     ROLE.replace(
         kind=choice("primary", "replica", "read-only", "not-standby"),
@@ -85,6 +88,7 @@ OPTIONS = (
         meaning="a Unix socket to connect to instead of the host, or the directory that contains it"
     ),
     security.STARTTLS,
+    TLS_FIRST,
     security.MIN_TLS,
     *security.TLS_OPTIONS,
 )
@@ -128,6 +132,10 @@ def follow(target: Target, connection: Connection) -> Target:
         .with_default(SEARCH_PATH, connection.search_path)
         .with_default(ROLE, connection.role)
     )
+    if connection.demands.tls_first and Spec(target).tls == "require":
+        # A router chooses the server by its name, even if nobody checks the certificate.
+        target = target.with_default(security.SERVER_NAME, connection.demands.server_name)
+        target = target.with_default(TLS_FIRST, True)
     return with_migration_table(target, connection.migration_table)
 
 
@@ -146,6 +154,8 @@ def check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput(
             "channel binding needs TLS", "use TLS over TCP, or do not require channel binding"
         )
+    if target[TLS_FIRST] and spec.tls != "require":
+        yield InvalidInput("#tls-first needs TLS", "add #tls=require or #insecure")
     has_nul = "\0" in spec.query + target[SESSION_OPTIONS]
     if has_nul or not all(map(str.isprintable, (spec.database, *target[TABLE]))):
         yield InvalidInput("the database or an option contains a control character", "remove it")

@@ -3,8 +3,9 @@
 See "Frontend/Backend Protocol" in PostgreSQL's documentation. The probe speaks version 3.0 of this
 protocol, which PostgreSQL 10 and later and their poolers support. It requests TLS (SSLRequest),
 opens a session (StartupMessage), logs in, sends one query, and ends the session (Terminate). With
-`tls=off` or on a Unix socket, it does not request TLS. Each option about the schema adds one or two
-queries. An attempt costs the server one backend process.
+`tls=off` or on a Unix socket, it does not request TLS, and with `tls-first`, it starts TLS at once.
+Each option about the schema adds one or two queries. An attempt costs the server one backend
+process.
 
 A backend that waits for a lock does not notice that its client has left. So if a session gets no
 reply in time, the probe keeps the connection, and the next attempts wait on it. The probe cannot
@@ -39,10 +40,22 @@ from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from . import errors, login, schema, state
 from .client import Client, ServerError
 from .login import Authentication
-from .options import CHANNEL_BINDING, EXTENSION, NEED_LOGIN, OPTIONS, QUERY, Spec, check, follow
+from .options import (
+    CHANNEL_BINDING,
+    EXTENSION,
+    NEED_LOGIN,
+    OPTIONS,
+    QUERY,
+    TLS_FIRST,
+    Spec,
+    check,
+    follow,
+)
 from .session import PostgresSession
 
 NAME = "service-precheck"
+# PostgreSQL closes a connection that starts with TLS, unless the client offers this protocol.
+ALPN = "postgresql"
 # The user's query may take this share of the remaining time. If the query takes longer, the server
 # ends it, and the error still arrives before the deadline.
 QUERY_SHARE = 0.8
@@ -113,9 +126,11 @@ def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdi
 
 
 def _start_tls(target: Target, spec: Spec, server: Client, tls: str) -> None:
-    if server.offers_tls():
+    if target[TLS_FIRST] or server.offers_tls():
         settings = (
-            connections.tls_settings(target) if tls == "require" else TlsSettings(insecure=True)
+            connections.tls_settings(target, ALPN if target[TLS_FIRST] else "")
+            if tls == "require"
+            else TlsSettings(insecure=True)
         )
         server.start_tls(settings, target.host)
         connections.require_tls_version(target, server.peer, server.tls)
