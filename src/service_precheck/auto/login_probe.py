@@ -66,7 +66,10 @@ _FOREIGN = (Cause.PROTOCOL, Cause.CLOSED_EARLY, Cause.MISSING_OBJECT, Cause.REDI
 # The application may have a file that the gate lacks, or may not check the certificate.
 _CANNOT_VERIFY = {*TLS_CAUSES, Cause.LOCAL} - {Cause.TLS_PLAINTEXT}
 # A probe without credentials needs these options, too.
-_WAY_TO_SERVER = ("attempt-timeout", "cert", "prefix", "proxy", "server-name", "srv", "unix-socket")
+_WAY_TO_SERVER = (
+    *("attempt-timeout", "cert", "prefix", "proxy", "server-name", "srv", "unix-socket"),
+    "tls-first",
+)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:

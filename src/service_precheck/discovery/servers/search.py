@@ -140,6 +140,8 @@ def connection_to(address: Address) -> Connection:
         return Connection(
             service.name, (Host(address.host),), demands=tls, query=query, is_srv=True
         )
+    if address.tls_first:
+        return Connection(service.name, hosts, demands=tls._replace(tls_first=True))
     if not address.uses_tls or service.negotiates_tls:
         return Connection(service.name, hosts)
     return Connection(service.tls.name if service.tls else service.name, hosts, demands=tls)

@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
+from harness.daemon import Daemon
+from harness.fixtures import Enter
+from harness.ports import free_port
+from harness.process import need
 from harness.protocols.postgresql.server import HBA, PostgreSQL, works
 from harness.tls import Authority
 from tests.protocols.databases import PASSWORD, java, node_postgres_works, opens, sqlalchemy_works
@@ -174,3 +179,44 @@ def test_a_table_must_be_in_the_schema_of_the_url(
     url = f"jdbc:postgresql://{places['up']}/shop?{LOGIN}&{parameter}"
     assert opens(f"{url}=information_schema#table=tables", ask)
     assert not opens(f"{url}=public#table=tables", ask)
+
+
+def test_direct_tls_behind_a_router(
+    places: dict[str, object], authority: Authority, ask: Ask, enter: Enter, tmp_path: Path
+) -> None:
+    """The router needs TLS at once, with the server's name and PostgreSQL's protocol in it."""
+    port, made = free_port(), authority.issue()
+    (tmp_path / "pem").write_text(made.chain.read_text() + made.key.read_text())
+    (tmp_path / "haproxy.cfg").write_text(
+        "defaults\n mode tcp\n timeout connect 5s\n timeout client 1m\n timeout server 1m\n"
+        f"frontend router\n bind 127.0.0.1:{port} ssl crt {tmp_path}/pem alpn postgresql\n"
+        " use_backend shop if { ssl_fc_sni localhost } { ssl_fc_alpn postgresql }\n"
+        f"backend shop\n server one {places['plain']}\n"
+    )
+    router = Daemon(need("haproxy", "haproxy"), "-db", "-f", str(tmp_path / "haproxy.cfg"))
+    usual = f"postgresql://{AT}localhost:{port}/shop?sslmode=require"
+    direct = f"{usual}&sslnegotiation=direct"
+    enter(router).wait_until(lambda: works(direct))
+    expected = {
+        usual: False,
+        direct: True,
+        direct.replace("kettle", "pot"): False,
+        direct.replace("localhost", "127.0.0.1"): False,
+        f"{direct}&hostaddr=127.0.0.1": True,
+    }
+    for url, is_usable in expected.items():
+        assert works(url) == opens(url, ask) == is_usable, url
+    jdbc = f"jdbc:postgresql://localhost:{port}/shop?{LOGIN}&sslmode=require&sslNegotiation=direct"
+    for variables in (
+        {"DATABASE_URL": direct},
+        {"DATABASE_URL": jdbc},
+        {"DATABASE_URL": usual, "PGSSLNEGOTIATION": "direct"},
+    ):
+        verdict = ask_with("auto#login", **variables)
+        assert verdict.ready
+        assert not verdict.login_unchecked
+    assert ask_with("auto", DATABASE_URL=direct).ready
+    assert ask_with("auto", DATABASE_URL=jdbc).ready
+    untrusted = ask_with("auto#login", DATABASE_URL=direct.replace("require", "verify-full"))
+    assert untrusted.ready
+    assert "not trusted" in untrusted.login_reason
