@@ -128,7 +128,7 @@ def test_rejected(url: str, message: str) -> None:
     [
         ("", {"PGSSLMODE": "disable"}, ""),
         ("", {"PGREQUIRESSL": "1"}, "#insecure"),
-        ("", {"PGSSLNEGOTIATION": "direct"}, ""),
+        ("?sslmode=disable", {"PGSSLNEGOTIATION": "direct"}, "#tls=off"),
         ("?sslmode=require", {"PGSSLNEGOTIATION": "direct"}, "#insecure#tls-first"),
         ("?sslnegotiation=direct", {"PGSSLMODE": "verify-full"}, "#tls=require#tls-first"),
         ("#insecure", {"PGSSLMODE": "verify-full", "PGSSLROOTCERT": "/ca"}, "#insecure"),

@@ -36,6 +36,8 @@ MODES = {
 }
 # With a CA file, libpq checks the chain in these modes, but not the name.
 _CHAIN_ONLY = ("require", "verify-ca")
+# libpq refuses `sslnegotiation=direct` in these modes.
+_MAYBE_PLAIN = (Tls.OFF, Tls.PREFERRED)
 # The methods in `require_auth` with which the gate can log in, and the others.
 LOGIN_METHODS = ("scram-sha-256", "md5", "password", "none")
 _OTHER_METHODS = ("gss", "sspi", "oauth")
@@ -72,11 +74,8 @@ def demands(environment: Mapping[str, str], parameters: Mapping[str, str]) -> De
     found = _tls_demands(given)
     if found.tls < Tls.ENCRYPTED and not own.get("sslmode"):
         found = Demands()
-    if own.get("sslnegotiation", "").lower() == "direct" and found.tls is not Tls.OFF:
-        # libpq refuses a weaker mode, and other drivers turn TLS on.
-        found = found.with_more(Demands(Tls.ENCRYPTED))
     return found._replace(
-        tls_first=given["sslnegotiation"].lower() == "direct",
+        tls_first=given["sslnegotiation"].lower() == "direct" and found.tls not in _MAYBE_PLAIN,
         tls_1_3=given["ssl_min_protocol_version"].lower() == "tlsv1.3",
         channel_binding=given["channel_binding"].lower() == "require",
         login_methods=_login_methods(given["require_auth"]),

@@ -231,7 +231,7 @@ def _in_string(text: str) -> list[Address]:
             is_http=scheme in _WEB,
             has_path=connection.path.strip("/") != "" or bool(connection.query),
             uses_tls=demands_tls or scheme in (*_TLS_TRANSPORTS, *tls_schemes()),
-            tls_first=demands_tls and connection.demands.tls_first,
+            tls_first=connection.demands.tls_first,
             is_srv=connection.is_srv,
             srv_service=connection.srv_service,
         )

@@ -132,7 +132,8 @@ def follow(target: Target, connection: Connection) -> Target:
         .with_default(SEARCH_PATH, connection.search_path)
         .with_default(ROLE, connection.role)
     )
-    if connection.demands.tls_first and Spec(target).tls == "require":
+    if connection.demands.tls_first and security.allows_requiring_tls(target):
+        target = security.requiring_tls(target)
         # A router chooses the server by its name, even if nobody checks the certificate.
         target = target.with_default(security.SERVER_NAME, connection.demands.server_name)
         target = target.with_default(TLS_FIRST, True)

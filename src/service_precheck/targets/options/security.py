@@ -280,6 +280,17 @@ def wants_tls(target: Target) -> bool:
     return any(map(target.is_set, (*options, AWS_IAM)))
 
 
+def allows_requiring_tls(target: Target) -> bool:
+    """Return False if `#tls=off`, `#tls=prefer` or a Unix socket rules out a demand for TLS."""
+    is_optional = target.has(STARTTLS) and target[STARTTLS] != "require"
+    return not (is_optional or target[UNIX_SOCKET])
+
+
+def requiring_tls(target: Target) -> Target:
+    """Return a target that requires TLS. Unless it already does, it accepts any certificate."""
+    return target if wants_tls(target) else target.with_default(INSECURE, True)
+
+
 def check_tls_choice(target: Target) -> Iterator[InvalidInput]:
     """Return what is wrong with the TLS options of a target, including `#tls`."""
     mode = dict(target.given).get(TLS.name)
