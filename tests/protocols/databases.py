@@ -16,7 +16,7 @@ import pytest
 import sqlalchemy
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.process import need
 from service_precheck.reading import parse
 from service_precheck.targets.groups import Node
@@ -90,6 +90,16 @@ async def _ask(url: str) -> None:
 def opens(text: str, ask: Ask) -> bool:
     """Return True if the gate would open for a target or group now."""
     return _is_ready(parse(text), ask)
+
+
+def outcome(url: str, **variables: str) -> str:
+    """Return the cause, "skipped" or "logged in". Each form of target must have the same."""
+    outcomes = set()
+    for target in ("auto#login", "env(DATABASE_URL)", url):
+        verdict = ask_with(target, DATABASE_URL=url, **variables)
+        outcomes.add(verdict.cause or ("skipped" if verdict.login_unchecked else "logged in"))
+    (only,) = outcomes
+    return only
 
 
 def _is_ready(node: Node, ask: Ask) -> bool:

@@ -28,9 +28,12 @@ def error_of(text: str) -> str:
     [
         *((f"{name}://app@db/shop", PG) for name in ("pg", "psql", "timescale", "sqla+postgresql")),
         (f"{PG}?requiressl=1", f"{PG}#insecure"),
-        (f"{PG}?sslcert=/c", f"{PG}#insecure#cert=/c"),
-        (f"{PG}?sslrootcert=/ca&sslcert=/c&sslkey=/k", f"{PG}#tls=require#ca=/ca#cert=/c#key=/k"),
-        (f"{PG}?sslrootcert=system&sslcert=/c&sslkey=/k", f"{PG}#tls=require#cert=/c#key=/k"),
+        (f"{PG}?sslcert=/c", f"{PG}#sslcert=/c"),
+        (
+            f"{PG}?sslrootcert=/ca&sslcert=/c&sslkey=/k",
+            f"{PG}#sslcert=/c#sslkey=/k#tls=require#ca=/ca",
+        ),
+        (f"{PG}?sslrootcert=system&sslcert=/c&sslkey=/k", f"{PG}#sslcert=/c#sslkey=/k#tls=require"),
         (f"{PG}?sslcert=/c&sslcertmode=disable", PG),
         (f"{PG}?ssl_min_protocol_version=TLSv1.3", f"{PG}#min-tls=1.3"),
         (f"{PG}?require_auth=!password,!none,!md5", f"{PG}#require-auth=scram-sha-256"),

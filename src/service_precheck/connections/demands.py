@@ -65,6 +65,8 @@ class Demands(NamedTuple):
     ca: the path of the certificates to trust instead of the system's, if TLS is verified.
     server_name: the name in the certificate, if it is not the host.
     cert, key: the paths of the client's certificate and key. They need at least `Tls.ENCRYPTED`.
+    sslcert, sslkey: the same, if `sslcert` may also be missing, or be the server's authority.
+        Only the probe can tell. Only for PostgreSQL and MySQL.
     tls_1_3: True if the client refuses TLS 1.2. Only for PostgreSQL and MySQL.
     tls_first: True if the client starts TLS without asking the server. Only for PostgreSQL.
     channel_binding: True if the login must be bound to the TLS connection. Only for PostgreSQL.
@@ -78,6 +80,8 @@ class Demands(NamedTuple):
     server_name: str = ""
     cert: str = ""
     key: str = ""
+    sslcert: str = ""
+    sslkey: str = ""
     tls_1_3: bool = False
     tls_first: bool = False
     channel_binding: bool = False
@@ -96,6 +100,7 @@ class Demands(NamedTuple):
         return (
             (other_tls < Tls.ENCRYPTED or own_tls >= other_tls)
             and (other_tls < Tls.VERIFIED_CA or other.ca in ("", self.ca))
+            and (other.sslcert in ("", self.sslcert) or own_tls >= Tls.ENCRYPTED)
             and (self.tls_1_3 or not other.tls_1_3)
             and (self.channel_binding or not other.channel_binding)
             and (other.key_retrieval or not self.key_retrieval)

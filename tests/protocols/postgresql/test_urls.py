@@ -28,7 +28,7 @@ ONE = "postgresql://app@db/shop"
         ("postgresql://app@db/shop?sslmode=disable", f"{ONE}#tls=off"),
         ("PostgreSQL://app@db/shop?sslmode=verify-full", f"{ONE}#tls=require"),
         ("postgresql://app@db/shop?sslmode=no-verify", f"{ONE}#insecure"),
-        ("postgresql://app@db/shop?sslmode=require&sslcert=/c", f"{ONE}#insecure#cert=/c"),
+        ("postgresql://app@db/shop?sslmode=require&sslcert=/c", f"{ONE}#sslcert=/c#insecure"),
         ("postgresql://app@db/shop?sslmode=verify-full&sslrootcert=system", f"{ONE}#tls=require"),
         ("postgresql://app@db/shop?sslmode=verify-full#insecure", f"{ONE}#insecure"),
         ("postgresql://app@db/shop?sslmode=disable#ca=/x", f"{ONE}#ca=/x"),

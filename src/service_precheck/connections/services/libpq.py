@@ -74,6 +74,8 @@ def demands(environment: Mapping[str, str], parameters: Mapping[str, str]) -> De
     found = _tls_demands(given)
     if found.tls < Tls.ENCRYPTED and not own.get("sslmode"):
         found = Demands()
+    if given["sslcertmode"].lower() != "disable":
+        found = found._replace(sslcert=given["sslcert"], sslkey=given["sslkey"])
     return found._replace(
         tls_first=given["sslnegotiation"].lower() == "direct" and found.tls not in _MAYBE_PLAIN,
         tls_1_3=given["ssl_min_protocol_version"].lower() == "tlsv1.3",
@@ -98,26 +100,23 @@ def _settings(environment: Mapping[str, str], parameters: Mapping[str, str]) -> 
 
 
 def _tls_demands(given: Mapping[str, str]) -> Demands:
-    """Return the mode of TLS, with the files that it uses."""
+    """Return the mode of TLS, with the CA file that it uses."""
     mode, ca = given["sslmode"].lower(), given["sslrootcert"]
     if not mode and given["requiressl"] == "1":
         mode = "require"
     tls = MODES.get(mode, Tls.UNSPECIFIED)
-    cert, key = given["sslcert"], given["sslkey"]
-    if given["sslcertmode"].lower() == "disable":
-        cert = key = ""
     if ca == "system":
         # libpq refuses every weaker mode with this value.
-        return Demands(Tls.VERIFIED, cert=cert, key=key)
+        return Demands(Tls.VERIFIED)
     if tls is Tls.OFF:
         return Demands(tls)
     if ca and mode != "no-verify":
         # In the other modes, some drivers check the name.
         tls = Tls.VERIFIED_CA if mode in _CHAIN_ONLY else Tls.VERIFIED
-        return Demands(tls, ca, cert=cert, key=key)
-    if cert or key or given["channel_binding"].lower() == "require":
+        return Demands(tls, ca)
+    if given["channel_binding"].lower() == "require":
         tls = max(tls, Tls.ENCRYPTED)
-    return Demands(tls, cert=cert, key=key)
+    return Demands(tls)
 
 
 def _login_methods(text: str) -> tuple[str, ...]:

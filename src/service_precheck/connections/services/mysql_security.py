@@ -62,6 +62,10 @@ def take_demands(kind: Kind, given: Parameters) -> Demands:
     tls = _take_mode(kind, given, has_ca=bool(ca))
     if tls is not Tls.OFF and (cert or key):
         tls = max(tls, Tls.ENCRYPTED)
+    sslcert = ""
+    if kind.format is Format.URL and not (kind.driver or key):
+        # Prisma's URLs need no `sslaccept`, and then look like those with a client certificate.
+        sslcert, cert = cert, ""
     _reject_key_stores(given, tls)
     versions = given.take(
         "tlsversions", "tlsversion", "enabledtlsprotocols", "enabledsslprotocolsuites"
@@ -73,6 +77,7 @@ def take_demands(kind: Kind, given: Parameters) -> Demands:
         ca,
         cert=cert,
         key=key,
+        sslcert=sslcert,
         tls_1_3="1.3" in versions and "1.2" not in versions,
         key_retrieval=given.pop("allowpublickeyretrieval", default).lower() in ON,
     )

@@ -30,11 +30,14 @@ def take_demands(
     follows_variables = demands != without_variables
     if is_socket:
         # PostgreSQL does not offer TLS on Unix sockets, and its drivers ignore the mode there.
-        demands = demands._replace(tls=Tls.UNSPECIFIED, key="")
+        demands = demands._replace(tls=Tls.UNSPECIFIED, sslcert="", sslkey="")
     elif demands.tls >= Tls.ENCRYPTED:
         # The default file counts only now, because it must not turn TLS on.
-        demands = libpq.demands({**_default_files(environment), **environment}, own)
-    _reject_unsupported(given, demands.key, libpq.unsupported(environment, own))
+        defaults = {"PGSSLROOTCERT": _default_file(environment, "root.crt")}
+        demands = libpq.demands({**defaults, **environment}, own)
+    if demands.sslcert and not demands.sslkey:
+        demands = demands._replace(sslkey=_default_file(environment, "postgresql.key"))
+    _reject_unsupported(given, demands.sslkey, libpq.unsupported(environment, own))
     if not follows_variables:
         return demands, []
     names = ", ".join(filter(environment.get, libpq.VARIABLES.values()))
@@ -42,11 +45,11 @@ def take_demands(
     return demands._replace(is_inherited=without_variables.tls is Tls.UNSPECIFIED), [note]
 
 
-def _default_files(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the variable for the CA file that libpq uses by default, if this file exists."""
+def _default_file(environment: Mapping[str, str], name: str) -> str:
+    """Return the path of a file that libpq uses by default, or "" if it does not exist."""
     home = environment.get("HOME")
-    path = f"{home}/.postgresql/root.crt"
-    return {"PGSSLROOTCERT": path} if home and os.path.isfile(path) else {}
+    path = f"{home}/.postgresql/{name}"
+    return path if home and os.path.isfile(path) else ""
 
 
 def _reject_unsupported(given: Parameters, key: str, settings: list[str]) -> None:

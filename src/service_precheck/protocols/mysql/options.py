@@ -77,6 +77,8 @@ OPTIONS = (
     security.UNIX_SOCKET,
     security.STARTTLS,
     security.MIN_TLS,
+    security.SSLCERT,
+    security.SSLKEY,
     NO_KEY_RETRIEVAL,
     *security.TLS_OPTIONS,
 )
@@ -92,7 +94,7 @@ class Spec:
         self.database = percent_decoded(target.path.removeprefix("/"))
         self.max_lag = target[MAX_LAG]
         self.role = target[ROLE] or ("" if self.max_lag is None else "replica")
-        self.tls = "require" if security.wants_tls(target) else target[security.STARTTLS]
+        self.tls = security.starttls_mode(target)
         if (
             self.tls == "prefer"
             and target[security.UNIX_SOCKET]

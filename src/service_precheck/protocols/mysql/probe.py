@@ -32,7 +32,7 @@ from service_precheck.migrations.needs import waits_for_migrations
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row, expecting_migration
 from service_precheck.net.stream import Stream
-from service_precheck.probing import aws
+from service_precheck.probing import aws, sslcert
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
@@ -82,7 +82,9 @@ DELAYED_HINT = (
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
-    return abandoned.at_most_once(target, lambda: _probe(target, attempt))
+    return sslcert.following(
+        target, lambda resolved: abandoned.at_most_once(resolved, lambda: _probe(resolved, attempt))
+    )
 
 
 def _probe(target: Target, attempt: Attempt) -> Verdict:

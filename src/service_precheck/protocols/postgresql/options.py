@@ -90,6 +90,8 @@ OPTIONS = (
     security.STARTTLS,
     TLS_FIRST,
     security.MIN_TLS,
+    security.SSLCERT,
+    security.SSLKEY,
     *security.TLS_OPTIONS,
 )
 _SCHEMA = (TABLE, COLUMN, PRIVILEGE, EXTENSION, MIGRATION, MIGRATION_DIR, QUERY)
@@ -113,13 +115,7 @@ class Spec:
         if self.socket and ".s.PGSQL." not in self.socket:
             self.socket = f"{self.socket.rstrip('/')}/.s.PGSQL.{target.port}"
         # PostgreSQL does not offer TLS on Unix sockets.
-        self.tls = (
-            "off"
-            if self.socket
-            else "require"
-            if security.wants_tls(target)
-            else target[security.STARTTLS]
-        )
+        self.tls = "off" if self.socket else security.starttls_mode(target)
         self.allows_plaintext = self.tls != "require" and not target[CHANNEL_BINDING]
 
 

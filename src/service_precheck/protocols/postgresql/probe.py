@@ -30,7 +30,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row, expecting_migration
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import TlsSettings
-from service_precheck.probing import aws, connections
+from service_precheck.probing import aws, connections, sslcert
 from service_precheck.system import clock
 from service_precheck.system.extras import CRYPTO, Requirement
 from service_precheck.targets.options import security
@@ -69,6 +69,10 @@ NO_REPLY_HINT = (
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
+    return sslcert.following(target, lambda resolved: _probe(resolved, attempt))
+
+
+def _probe(target: Target, attempt: Attempt) -> Verdict:
     connections.try_tls_files(target, attempt)
     target = aws.with_token(target, attempt)
     spec = Spec(target)
@@ -130,7 +134,7 @@ def _start_tls(target: Target, spec: Spec, server: Client, tls: str) -> None:
         settings = (
             connections.tls_settings(target, ALPN if target[TLS_FIRST] else "")
             if tls == "require"
-            else TlsSettings(insecure=True)
+            else TlsSettings(insecure=True, cert=target[security.CERT], key=target[security.KEY])
         )
         server.start_tls(settings, target.host)
         connections.require_tls_version(target, server.peer, server.tls)

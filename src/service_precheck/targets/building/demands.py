@@ -30,6 +30,8 @@ from service_precheck.targets.options.security import (
     MIN_DAYS,
     MIN_TLS,
     SERVER_NAME,
+    SSLCERT,
+    SSLKEY,
     STARTTLS,
     TLS,
     UNIX_SOCKET,
@@ -100,7 +102,7 @@ def honouring(demands: Demands, target: Target) -> Target:
     if not target.scheme.has(INSECURE):
         # The scheme has no TLS, or leaves it to a driver.
         return target
-    target = _with_mode(demands.tls, target)
+    target = _with_mode(demands.tls, _with_sslcert(demands, target))
     if demands.tls >= Tls.VERIFIED_CA:
         target = target.with_default(CA, demands.ca).with_default(SERVER_NAME, demands.server_name)
     if demands.tls >= Tls.ENCRYPTED:
@@ -109,6 +111,19 @@ def honouring(demands: Demands, target: Target) -> Target:
     if demands.tls is Tls.VERIFIED_CA:
         target = target.with_default(VERIFY_CA, True)
     return target.with_default(MIN_TLS, "1.3") if demands.tls_1_3 else target
+
+
+def _with_sslcert(demands: Demands, written: Target) -> Target:
+    """Return the target with a driver's `sslcert` and `sslkey`, unless they are of no use."""
+    if not written.scheme.has(SSLCERT) or demands.cert or demands.tls is Tls.OFF:
+        return written
+    if written.has(CERT) or written.has(KEY):
+        return written.with_default(CERT, demands.sslcert).with_default(KEY, demands.sslkey)
+    # A file without a key may be an authority, which `#insecure` outranks.
+    is_outranked = written[INSECURE] and not demands.sslkey
+    if is_outranked or not demands.sslcert or written[STARTTLS] == "off" or written[UNIX_SOCKET]:
+        return written
+    return written.with_default(SSLCERT, demands.sslcert).with_default(SSLKEY, demands.sslkey)
 
 
 def _with_mode(tls: Tls, target: Target) -> Target:

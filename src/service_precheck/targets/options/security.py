@@ -90,6 +90,15 @@ STARTTLS = Option(
     "off: do not use TLS",
     "prefer",
 )
+# A probe with these two options calls `sslcert.following`.
+SSLCERT = Option(
+    "sslcert",
+    PATH,
+    "a driver's sslcert: a client certificate, or without a key the server's authority; "
+    "unlike #cert=, the file may be missing",
+    "",
+)
+SSLKEY = Option("sslkey", PATH, "a file with the key for #sslcert= (PEM)", "")
 # A probe with this option calls `require_tls_version`.
 MIN_TLS = Option(
     "min-tls", choice("1.2", "1.3"), "the oldest version to accept if the server uses TLS", "1.2"
@@ -280,6 +289,12 @@ def wants_tls(target: Target) -> bool:
     return any(map(target.is_set, (*options, AWS_IAM)))
 
 
+def starttls_mode(target: Target) -> str:
+    """Return the value of `#tls=` that the options of a PostgreSQL or MySQL target imply."""
+    # During a probe, `#tls=prefer` can have the certificate from `#sslcert=` beside it.
+    return "require" if wants_tls(target) and not target.has(STARTTLS) else target[STARTTLS]
+
+
 def allows_requiring_tls(target: Target) -> bool:
     """Return False if `#tls=off`, `#tls=prefer` or a Unix socket rules out a demand for TLS."""
     is_optional = target.has(STARTTLS) and target[STARTTLS] != "require"
@@ -305,6 +320,8 @@ def check_tls_choice(target: Target) -> Iterator[InvalidInput]:
     key = cert_key_option(target)
     if target[key] and not target[CERT]:
         yield InvalidInput(f"#{key.name}= needs a certificate", "add #cert=PATH")
+    if target.has(SSLKEY) and not target.has(SSLCERT):
+        yield InvalidInput("#sslkey= needs a certificate", "add #sslcert=PATH")
     if target[INSECURE] and target[CA]:
         yield InvalidInput("#insecure accepts any certificate, so #ca= has no effect", "remove one")
     if target.is_set(VERIFY_CA) and not target[CA]:

@@ -9,7 +9,7 @@ import pytest
 from harness.attempts import Ask
 from harness.protocols.mysql.mariadb import MariaDB
 from harness.tls import Authority
-from tests.protocols.databases import PASSWORD, java, opens, sqlalchemy_works
+from tests.protocols.databases import PASSWORD, java, opens, outcome, sqlalchemy_works
 
 pytestmark = pytest.mark.xdist_group("mysql")
 
@@ -105,3 +105,17 @@ def test_sqlalchemy(text: str, places: dict[str, object], ask: Ask) -> None:
     """SQLAlchemy decides in the same way, with PyMySQL."""
     url = text.format(**places)
     assert sqlalchemy_works(url) == opens(url, ask) == PYTHON[text]
+
+
+@pytest.mark.parametrize(
+    ("url", "expected"),
+    [
+        (f"{AT}{{up}}/shop?sslcert={{ca}}", "logged in"),
+        ("app:wrong@{up}/shop?sslcert={ca}", "auth-refused"),
+        (f"{AT}{{up}}/shop?sslcert={{other}}", "skipped"),
+        (f"{AT}{{plain}}/shop?sslcert={{ca}}", "tls-plaintext"),
+    ],
+)
+def test_prismas_authority(url: str, expected: str, places: dict[str, object]) -> None:
+    """Only a server with a certificate from `sslcert` gets the password."""
+    assert outcome(f"mysql://{url.format(**places)}") == expected

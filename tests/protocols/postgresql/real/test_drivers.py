@@ -14,7 +14,14 @@ from harness.ports import free_port
 from harness.process import need
 from harness.protocols.postgresql.server import HBA, PostgreSQL, works
 from harness.tls import Authority
-from tests.protocols.databases import PASSWORD, java, node_postgres_works, opens, sqlalchemy_works
+from tests.protocols.databases import (
+    PASSWORD,
+    java,
+    node_postgres_works,
+    opens,
+    outcome,
+    sqlalchemy_works,
+)
 
 pytestmark = pytest.mark.xdist_group("postgresql")
 
@@ -220,3 +227,71 @@ def test_direct_tls_behind_a_router(
     untrusted = ask_with("auto#login", DATABASE_URL=direct.replace("require", "verify-full"))
     assert untrusted.ready
     assert "not trusted" in untrusted.login_reason
+
+
+@pytest.mark.parametrize("place", ["up", "plain"])
+@pytest.mark.parametrize(
+    ("query", "variables"),
+    [
+        ("", {"PGSSLCERT": "/missing.crt"}),
+        ("", {"PGSSLCERT": "/dev/null/a.crt", "PGSSLKEY": "/missing.key"}),
+        ("", {"PGSSLKEY": "/missing.key"}),
+        ("?sslcert=/missing.crt", {}),
+        ("?sslcert=/missing.crt&sslkey=/missing.key", {}),
+    ],
+)
+def test_a_missing_client_certificate(
+    place: str,
+    query: str,
+    variables: dict[str, str],
+    places: dict[str, object],
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """libpq goes on without it, with or without TLS."""
+    url = f"postgresql://{AT}{places[place]}/shop{query}"
+    with monkeypatch.context() as patch:
+        for name, value in variables.items():
+            patch.setenv(name, value)
+        assert works(url)
+    assert outcome(url, **variables) == "logged in"
+    assert outcome(url.replace("kettle", "pot"), **variables) == "auth-refused"
+
+
+def test_a_client_certificate_that_arrives_late(
+    places: dict[str, object], authority: Authority, tmp_path: Path
+) -> None:
+    """The gate sends it once it exists. Until then, `auto` says why it cannot log in."""
+    made, late = authority.client("app"), tmp_path / "client.crt"
+    made.key.chmod(0o600)
+    query = f"?sslcert={late}&sslkey={made.key}"
+    with PostgreSQL(hba=(HBA[0], "hostssl all all all cert"), authority=authority) as server:
+        server.sql("CREATE ROLE app LOGIN")
+        url = f"postgresql://{AT}{server.address}/postgres{query}"
+        assert not works(url)
+        assert ask_with(url).cause == "tls-client-cert"
+        assert "client certificate" in ask_with("auto#login", DATABASE_URL=url).login_reason
+        late.write_text(made.chain.read_text())
+        for same in (url, f"{url}&sslmode=prefer"):
+            assert works(same)
+            assert outcome(same) == "logged in"
+    plain = f"postgresql://{AT}{places['plain']}/shop{query}"
+    assert outcome(plain) == "tls-plaintext"
+    assert works(f"{plain}&sslmode=prefer")
+    assert outcome(f"{plain}&sslmode=prefer") == "logged in"
+
+
+@pytest.mark.parametrize(
+    ("url", "expected"),
+    [
+        (f"{AT}{{up}}/shop?sslcert={{ca}}", "logged in"),
+        (f"{AT}{{up}}/shop?sslcert={{ca}}&sslmode=require", "logged in"),
+        (f"{AT}{{up}}/shop?sslcert={{ca}}&sslmode=verify-full", "logged in"),
+        ("app:wrong@{up}/shop?sslcert={ca}", "auth-refused"),
+        (f"{AT}{{up}}/shop?sslcert={{other}}", "skipped"),
+        (f"{AT}{{plain}}/shop?sslcert={{ca}}", "skipped"),
+        (f"{AT}{{plain}}/shop?sslcert={{ca}}&sslmode=require", "tls-plaintext"),
+    ],
+)
+def test_prismas_authority(url: str, expected: str, places: dict[str, object]) -> None:
+    """Only a server with a certificate from `sslcert` gets the password."""
+    assert outcome(f"postgresql://{url.format(**places)}") == expected
