@@ -52,6 +52,7 @@ from service_precheck.targets.options.security import (
     CERT,
     INSECURE,
     LOGIN,
+    SSLCERT,
     cert_key_option,
     wants_tls,
 )
@@ -68,7 +69,7 @@ _CANNOT_VERIFY = {*TLS_CAUSES, Cause.LOCAL} - {Cause.TLS_PLAINTEXT}
 # A probe without credentials needs these options, too.
 _WAY_TO_SERVER = (
     *("attempt-timeout", "cert", "prefix", "proxy", "server-name", "srv", "unix-socket"),
-    "tls-first",
+    *("sslcert", "sslkey", "tls-first"),
 )
 
 
@@ -219,7 +220,7 @@ def _without_certificate(target: Target, attempt: Attempt, failure: Verdict) -> 
     way = f"write {_written(target)}#ca=PATH, or #insecure in place of #ca="
     if failure.cause is Cause.LOCAL:
         way = "give the gate access to the file"
-    anonymous = _without_login(target).without(CERT, cert_key_option(target))
+    anonymous = _without_login(target).without(CERT, SSLCERT, cert_key_option(target))
     no_login = explained(failure.seen, f"to log in, {way}")
     return _unchecked(anonymous_probe.probe(anonymous, attempt), no_login)
 
