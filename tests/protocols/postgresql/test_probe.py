@@ -345,7 +345,7 @@ ERRORS = {
     "postgresql://me@db?sslmode=yes": "verify-full",
     "postgresql://me@db/a%00b": "contains a control character",
     "postgresql://me@db#table=a%0Ab": "contains a control character",
-    "postgresql://me@db#role=leader": "use primary or replica",
+    "postgresql://me@db#role=leader": "use primary, replica, read-only or not-standby",
 }
 
 
