@@ -41,7 +41,7 @@ def services() -> None:
     maven.install("cassandra", "jdbc", "kafka", "opensearch", "opensearch-security", "zookeeper")
     maven.install("flyway", "liquibase", "mongodb-driver", "spring-boot")
     keycloak.install()
-    chroot.install(chroot.SID)
+    chroot.install(chroot.SID, chroot.MARIADB_11)
     golang.etcd()
     golang.migrate()
     golang.nats()

@@ -32,6 +32,12 @@ class Root(NamedTuple):
 
 
 SID = Root("sid", "sid", "apt", ("mysql-server", "valkey-server"))
+MARIADB_11 = Root(
+    "mariadb-11",
+    "trixie",
+    "extract",
+    ("base-files", "coreutils", "dash", "grep", "mariadb-server", "sed"),
+)
 DOCKER = Root(
     "docker-engine",
     "trixie",
