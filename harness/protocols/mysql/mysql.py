@@ -129,6 +129,38 @@ class MySQL(MariaDB):
         return f"MySQL {self.sql('SELECT @@version')[0][0].partition('-')[0]}"
 
 
+class MariaDB11(MariaDB):
+    """MariaDB 11.8 from Debian 13. Unlike version 10, it generates a certificate for itself."""
+
+    def _make_folder(self) -> Path:
+        need_root("changing the root")
+        if not chroot.MARIADB_11.folder.exists():
+            pytest.skip("needs MariaDB 11 (python -m tools.install services)")
+        return Path(tempfile.mkdtemp(prefix="test-my-", dir=chroot.MARIADB_11.folder / "tmp"))
+
+    def _install(self) -> None:
+        options = ("--skip-test-db", "--auth-root-authentication-method=normal", "--force")
+        argv = self._command("/usr/bin/dash", "/usr/bin/mariadb-install-db", "--no-defaults")
+        done = subprocess.run(
+            [*argv, *options], capture_output=True, text=True, stdin=subprocess.DEVNULL
+        )
+        assert done.returncode == 0, done.stdout + done.stderr
+
+    def _command(self, *program: str) -> list[str]:
+        own = f"/tmp/{self.folder.name}"
+        return [
+            *("chroot", str(chroot.MARIADB_11.folder), *program),
+            *(f"--datadir={own}/data", f"--tmpdir={own}", "--innodb-log-file-size=4M"),
+        ]
+
+    def _argv(self) -> list[str]:
+        return [
+            *self._command("/usr/sbin/mariadbd", "--no-defaults", "--user=root"),
+            *(f"--socket=/tmp/{self.folder.name}/s", f"--port={self.port}"),
+            *(f"--bind-address={self.host}", *self._options),
+        ]
+
+
 class MySQL8(MariaDB):
     """MySQL 8.0 from conda-forge. Unlike version 9, it has `mysql_native_password`."""
 

@@ -72,6 +72,8 @@ class Demands(NamedTuple):
     channel_binding: True if the login must be bound to the TLS connection. Only for PostgreSQL.
     login_methods: the allowed values of `#require-auth=`, or none for all. Only for PostgreSQL.
     key_retrieval: False if the client refuses an RSA key that the server sends. Only for MySQL.
+    password_proof: True if the client accepts an untrusted certificate that the server proves
+        with the password. Only for MariaDB.
     is_inherited: True if an environment variable has chosen `tls`, and not the string itself.
     """
 
@@ -87,6 +89,7 @@ class Demands(NamedTuple):
     channel_binding: bool = False
     login_methods: tuple[str, ...] = ()
     key_retrieval: bool = True
+    password_proof: bool = False
     is_inherited: bool = False
 
     def meets(self, other: "Demands") -> bool:

@@ -792,3 +792,17 @@ def test_a_prompt_is_not_a_login_method(ask: Ask) -> None:
     prompts = packet(2, b"\xfedialog\0"), packet(4, b"\x04Password: ")
     with Server(converse(greeting(), *prompts, error(6, 1045, b"no"))) as server:
         assert "the login method dialog," in ask(target(server)).seen
+
+
+@pytest.mark.parametrize(
+    ("version", "is_proven"),
+    [
+        ("11.4.2-MariaDB", True),
+        ("12.0.1-MariaDB-ubu2404", True),
+        ("5.5.5-10.11.19-MariaDB", False),
+        ("11.4.0", False),
+    ],
+)
+def test_which_servers_prove_their_certificate(version: str, is_proven: bool) -> None:
+    """At any other server, the application fails at an untrusted certificate, so the gate waits."""
+    assert Greeting(version, 0, NONCE, "").proves_certificate == is_proven

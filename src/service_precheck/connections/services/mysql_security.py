@@ -80,7 +80,14 @@ def take_demands(kind: Kind, given: Parameters) -> Demands:
         sslcert=sslcert,
         tls_1_3="1.3" in versions and "1.2" not in versions,
         key_retrieval=given.pop("allowpublickeyretrieval", default).lower() in ON,
+        password_proof=_knows_password_proof(kind),
     )
+
+
+def _knows_password_proof(kind: Kind) -> bool:
+    """Return True for MariaDB's own connectors, and for MySqlConnector in .NET."""
+    names_mariadb = "mariadb" in kind.prefix.lower()
+    return kind.format is Format.DOTNET or (names_mariadb and "mysql" not in kind.driver)
 
 
 def _take_mode(kind: Kind, given: Parameters, *, has_ca: bool) -> Tls:

@@ -6,6 +6,7 @@ payload, in three bytes. A sequence number of one byte follows, which restarts a
 command. Then comes the payload. Numbers are little-endian.
 """
 
+import re
 import struct
 from contextlib import suppress
 from dataclasses import dataclass
@@ -86,6 +87,12 @@ class Greeting:
     def mariadb(self) -> bool:
         """True for MariaDB, False for MySQL and servers that imitate it."""
         return "mariadb" in self.version.lower()
+
+    @property
+    def proves_certificate(self) -> bool:
+        """True for MariaDB 11.4 and later, which prove their certificate with the password."""
+        found = re.match(r"MariaDB (\d+)\.(\d+)", self.product)
+        return found is not None and (int(found[1]), int(found[2])) >= (11, 4)
 
     @property
     def tls(self) -> bool:

@@ -56,6 +56,13 @@ NO_KEY_RETRIEVAL = Option(
     "without TLS, do not encrypt the password with a key that the server sends",
     False,
 )
+PASSWORD_PROOF = Option(
+    "password-proof",
+    FLAG,
+    "the application lets MariaDB 11.4 or later prove its certificate with the password; "
+    "skip the login if the certificate is not trusted",
+    False,
+)
 OPTIONS = (
     *security.CREDENTIAL_OPTIONS,
     AWS_IAM,
@@ -80,6 +87,7 @@ OPTIONS = (
     security.SSLCERT,
     security.SSLKEY,
     NO_KEY_RETRIEVAL,
+    PASSWORD_PROOF,
     *security.TLS_OPTIONS,
 )
 # These options need a read-only session.
@@ -109,6 +117,8 @@ def follow(target: Target, connection: Connection) -> Target:
     target = target.with_default(
         NO_KEY_RETRIEVAL, demands.tls < Tls.ENCRYPTED and not demands.key_retrieval
     )
+    if demands.tls >= Tls.VERIFIED_CA and not target.has(security.CA):
+        target = target.with_default(PASSWORD_PROOF, demands.password_proof)
     if connection.creates_database and not waits_for_migrations(target):
         # The application creates the database, so the gate must not wait for it.
         target = target.replace(path="/")

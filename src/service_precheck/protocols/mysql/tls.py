@@ -15,13 +15,14 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, cannot_log_in
 from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probing.connections import require_tls_version, tls_settings
 from service_precheck.targets.target import Target
 
 from .client import Capability, Client, login_header
 from .login import capabilities, log_in_as_unknown_user
+from .options import PASSWORD_PROOF
 
 if TYPE_CHECKING:
     from service_precheck.net.tls import TlsClient
@@ -50,10 +51,29 @@ def start_tls(target: Target, server: Client, *, checked: bool) -> None:
     with _ending_with_login(server):
         require_tls_version(target, server.peer, session.version)
         if checked:
-            _verify(verifier, session.chain)
-            if not (wanted.insecure or verifier.verified):
-                seen = f"the certificate of {server.peer} was not verified"
-                raise blocked(Cause.TLS_UNTRUSTED, seen)
+            with _allowing_password_proof(target, server):
+                _verify(verifier, session.chain)
+                if not (wanted.insecure or verifier.verified):
+                    seen = f"the certificate of {server.peer} was not verified"
+                    raise blocked(Cause.TLS_UNTRUSTED, seen)
+
+
+@contextmanager
+def _allowing_password_proof(target: Target, server: Client) -> Iterator[None]:
+    """Skip the login at an untrusted certificate, if the application may still accept it.
+
+    After a login, MariaDB sends a hash of the password and of its certificate. The gate does not
+    start such a login, because an impostor could use it to guess the password.
+    """
+    try:
+        yield
+    except NotReady as error:
+        may_be_proven = target[PASSWORD_PROOF] and server.greeting.proves_certificate
+        if not may_be_proven or error.verdict.cause is not Cause.TLS_UNTRUSTED:
+            raise
+        if target.login_user:
+            seen = f"{error.verdict.seen}, and the gate does not support MariaDB's proof for it"
+            raise cannot_log_in(seen, "add #ca=PATH, or #insecure for any certificate") from error
 
 
 @contextmanager

@@ -45,8 +45,12 @@ def overridden(demands: Demands, written: Target) -> Demands:
     if not written.scheme.has(INSECURE):
         return demands
     tls = _chosen_mode(written)
+    if tls is None and _is_made_stricter(demands, written):
+        tls = Tls.VERIFIED
     if tls is None:
-        tls = Tls.VERIFIED if _is_made_stricter(demands, written) else demands.tls
+        tls = demands.tls
+    else:
+        demands = demands._replace(password_proof=False)
     if tls is Tls.VERIFIED_CA and not (written[CA] or demands.ca):
         # Anybody can get a certificate for some name from a public authority.
         tls = Tls.VERIFIED

@@ -6,8 +6,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.protocols.mysql.mariadb import MariaDB
+from harness.protocols.mysql.mysql import MariaDB11
 from harness.tls import Authority
 from tests.protocols.databases import PASSWORD, java, opens, outcome, sqlalchemy_works
 
@@ -119,3 +120,22 @@ def test_sqlalchemy(text: str, places: dict[str, object], ask: Ask) -> None:
 def test_prismas_authority(url: str, expected: str, places: dict[str, object]) -> None:
     """Only a server with a certificate from `sslcert` gets the password."""
     assert outcome(f"mysql://{url.format(**places)}") == expected
+
+
+def test_a_certificate_that_mariadb_proves_with_the_password(authority: Authority) -> None:
+    """Only MariaDB's driver accepts the proof, and only if its URL names no authority."""
+    with MariaDB11() as server:
+        server.sql(f"CREATE USER app@'%' IDENTIFIED BY '{PASSWORD}'")
+        own = f"jdbc:mariadb://{server.place}/?{RAW}&sslMode=verify-full"
+        expected = {
+            own: True,
+            own.replace("verify-full", "verify-ca"): True,
+            f"{own}&serverSslCert={authority.file}": False,
+            f"jdbc:mysql://{server.place}/?{LOGIN}&sslMode=VERIFY_IDENTITY": False,
+        }
+        assert java([*expected]) == expected
+        for url, is_usable in expected.items():
+            assert ask_with(url).cause == (None if is_usable else "tls-untrusted")
+        assert outcome(own) == "skipped"
+        assert ask_with(f"{own}#tls=require").cause == "tls-untrusted"
+        assert outcome(own.replace("verify-full", "trust")) == "logged in"
