@@ -12,6 +12,8 @@ from service_precheck.targets.options.security import (
     CERT,
     HEADER_FILE,
     METADATA_FILE,
+    SSLCERT,
+    SSLKEY,
     cert_key_option,
 )
 from service_precheck.targets.target import Target
@@ -86,7 +88,7 @@ def _credential_files(target: Target) -> tuple[str, ...]:
         if name in (HEADER_FILE.name, METADATA_FILE.name):
             _header, _, path = value.partition("=")
             paths.append(path)
-        elif name.endswith("-file") or name in (CERT.name, key.name):
+        elif name.endswith("-file") or name in (CERT.name, key.name, SSLCERT.name, SSLKEY.name):
             paths.append(value)
     return tuple(paths)
 
