@@ -171,6 +171,9 @@ class Login:
         if self._plugin != CLEAR:
             hint = _HINTS.get(self._plugin, f"use an account with one of {', '.join(LOGINS)}")
             what = f"requires the login method {self._name}, which is not supported"
+            if self._server.greeting.mariadb:
+                # It borrows the method of another account, and then refuses in the same words.
+                what += " (MariaDB may also request it for a user that does not exist)"
             return self._give_up(what, hint)
         if not self._trusted:
             hint = (

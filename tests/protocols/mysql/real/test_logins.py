@@ -475,3 +475,14 @@ def test_late_users_with_a_forbidden_key(gate: Callable[..., Gate]) -> None:
             )
         assert [waiting.wait().status for waiting in gates] == [0] * len(users)
         assert works(server, user=users[0], password="tulip7")
+
+
+def test_an_unknown_user_with_the_method_of_another_account(ask: Ask) -> None:
+    """MariaDB picks that account by the user's name. The reason names both possibilities."""
+    with MariaDB("--plugin-load-add=auth_ed25519") as server:
+        server.sql("CREATE USER ed@'%' IDENTIFIED VIA ed25519 USING PASSWORD('tulip7')")
+        known = ask(f"mysql://ed:tulip7@{server.place}")
+        unknown = [ask(f"mysql://user{number}:tulip7@{server.place}") for number in range(30)]
+    assert "a user that does not exist" in known.login_reason
+    outcomes = {verdict.cause or verdict.login_reason for verdict in unknown}
+    assert outcomes == {"auth-refused", known.login_reason}
