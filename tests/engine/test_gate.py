@@ -518,6 +518,7 @@ def test_new_credentials_are_tried_soon(sim: Simulation, tmp_path: Path) -> None
         "https://web#cert=other#key=secret",
         "etcd://etcd#cert=secret",
         "etcd://etcd#cert=other#cert-key=secret",
+        "postgresql://db#sslcert=other#sslkey=secret",
     ],
 )
 def test_change_of_a_credential_file_with_a_relative_path(
