@@ -2,9 +2,11 @@
 
 import pytest
 
+from service_precheck.auto.found_targets import discover
 from service_precheck.core.errors import UsageError
+from service_precheck.reading import parse
+from service_precheck.targets import auto
 from tests.discovery.examples import PG, both, doubt_in, nodes
-from tests.discovery.test_search import discovered, names
 
 CLOUD_SQL = "cloudSqlInstance=p:r:i&socketFactory=com.google.cloud.sql.postgres.SocketFactory"
 CONNECTORS = {
@@ -35,7 +37,7 @@ SOCKETS = (
 )
 def test_auto_skips_the_setting(url: str, reason: str) -> None:
     """The reason names the cause, and no secret."""
-    found = discovered(f"DATABASE_URL={url}", "auto#login")
+    found = discover({"DATABASE_URL": url}, auto.merged([parse("auto#login")]), [], None)
     assert found.targets == ()
     assert reason in str(found.skipped["DATABASE_URL"])
     assert "hunter22" not in str(found.skipped["DATABASE_URL"])
@@ -61,7 +63,8 @@ def test_a_written_target_is_an_error(url: str, reason: str) -> None:
 )
 def test_the_host_that_the_driver_uses(query: str, place: str) -> None:
     """These parameters do not hide the server."""
-    assert names(discovered(f"DATABASE_URL=jdbc:mysql://db/shop?{query}")) == f"mysql://{place}/"
+    (target,) = nodes(f"DATABASE_URL=jdbc:mysql://db/shop?{query}", "auto")
+    assert target.name == f"mysql://{place}/"
 
 
 def test_a_skipped_url_still_keeps_a_password_back() -> None:
