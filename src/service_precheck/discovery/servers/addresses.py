@@ -134,6 +134,14 @@ def addresses_in(value: str) -> list[Address]:
     ]
 
 
+def with_direct_tls(addresses: list[Address], value: str) -> list[Address]:
+    """Return the addresses in a value as libpq reaches them with `PGSSLNEGOTIATION=direct`."""
+    if kind_of(value).format is Format.JDBC:
+        return addresses
+    postgresql = service_named("postgresql")
+    return [found._replace(tls_first=found.service is postgresql) for found in addresses]
+
+
 def _is_prose(value: str) -> bool:
     """Return True if a plain word is beside each URL, as in `Stop using redis://old:6379`."""
     for line in value.splitlines():

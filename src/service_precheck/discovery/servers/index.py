@@ -33,6 +33,7 @@ from .addresses import (
     Unneeded,
     addresses_in,
     has_backing_scheme,
+    with_direct_tls,
 )
 
 MAX_VALUE_LENGTH = 16_384
@@ -134,6 +135,8 @@ def _servers_in(settings: Settings, key: Key) -> list[Address]:
     found = [server for address in addresses for server in _complete(settings, key, address)]
     if found and key.suggests_secret and not all(map(_shows_its_kind, addresses)):
         raise Skip("its name shows that it may contain a secret")
+    if settings.values.get("PGSSLNEGOTIATION") == "direct":
+        return with_direct_tls(found, value)
     return found
 
 

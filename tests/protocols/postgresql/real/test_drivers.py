@@ -222,8 +222,7 @@ def test_direct_tls_behind_a_router(
         verdict = ask_with("auto#login", **variables)
         assert verdict.ready
         assert not verdict.login_unchecked
-    assert ask_with("auto", DATABASE_URL=direct).ready
-    assert ask_with("auto", DATABASE_URL=jdbc).ready
+        assert ask_with("auto", **variables).login_required
     untrusted = ask_with("auto#login", DATABASE_URL=direct.replace("require", "verify-full"))
     assert untrusted.ready
     assert "not trusted" in untrusted.login_reason
