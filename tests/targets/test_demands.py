@@ -82,6 +82,7 @@ def test_honoured(url: str, same: str) -> None:
         (f"{PG}?channel_binding=required", "?channel_binding="),
         (f"{PG}?channel_binding=require#tls=off", "needs TLS"),
         (f"{PG}#sslkey=/k", "add #sslcert=PATH"),
+        (f"{PG}?sslcert=/a%00b", "remove %00"),
         (f"{PG}#tls-first", "add #tls=require"),
         (f"{PG}?require_auth=gss", "?require_auth="),
         (f"{PG}?require_auth=md5,!none", "?require_auth="),

@@ -320,6 +320,9 @@ def check_tls_choice(target: Target) -> Iterator[InvalidInput]:
     key = cert_key_option(target)
     if target[key] and not target[CERT]:
         yield InvalidInput(f"#{key.name}= needs a certificate", "add #cert=PATH")
+    files = (option for option in (CA, CERT, key, SSLCERT, SSLKEY) if target.has(option))
+    if any("\0" in target[option] for option in files):
+        yield InvalidInput("the path of a TLS file contains a NUL character", "remove %00")
     if target.has(SSLKEY) and not target.has(SSLCERT):
         yield InvalidInput("#sslkey= needs a certificate", "add #sslcert=PATH")
     if target[INSECURE] and target[CA]:
