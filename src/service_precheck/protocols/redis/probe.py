@@ -16,6 +16,8 @@ In `redis://WORD@cache`, the word is a password for Lettuce, Symfony and redis-c
 redis-py. The probe tries both meanings, and never shows the word.
 """
 
+from contextlib import suppress
+
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, cannot_log_in
@@ -27,7 +29,7 @@ from service_precheck.net.failures import amending
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.readiness import LINK, ROLE, SENTINEL
-from service_precheck.targets.options.security import TLS_OPTIONS_BESIDE_KEY, USER
+from service_precheck.targets.options.security import TLS_OPTIONS_BESIDE_KEY, USER, wants_tls
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, state
@@ -95,6 +97,11 @@ class _LastLogin:
 
 def _log_in(target: Target, client: Client) -> str:
     word, password = target.user, credentials.password(target)
+    may_be_other_server = target.more or target[SENTINEL] or target[KEY]
+    if target.inference and may_be_other_server and not wants_tls(target):
+        # The check of a discovered target's protocol has reached only one server.
+        with suppress(ServerError):
+            client.call("PING")
     if not _has_one_word(target):
         return client.log_in(target.login_user, password)
     # The server's ACL LOG shows the name of a refused user. So the word is first a password, unless
