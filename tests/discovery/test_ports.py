@@ -15,7 +15,7 @@ from tests.discovery.examples import first, nodes
         ("REDIS_HOST_JOBS=cache | REDIS_JOBS_PORT=6380", "cache:6380"),
         ("DB_SERVER_EU=db | DB_PORT=3306", "db:3306"),
         ("REDIS=cache | REDIS_PORT=6379", "cache:6379"),
-        ("API_HOST=api | API_PORT=8080", "api:8080"),
+        ("API_HOST=api | API_PORT=8080", "api"),
         ("API_HOST=api | DB_PORT=5432", "api"),
         ("HOST=api | PORT=8080", "api"),
         ("PEER=web-0.web", "web-0.web"),

@@ -164,9 +164,10 @@ def _with_port(template: TargetTemplate, variables: Variables, validate: Validat
     name = template.whole_variable
     if not is_name(variables.values[name]) or _request_in(template.options) is not Request.NOTHING:
         return None
-    port = port_beside(Settings(variables.values), name)
-    if not (port or suggests_backing_service(name)):
+    if not suggests_backing_service(name):
+        # Peers wait for each other's names, and would never start if they waited for their ports.
         return None
+    port = port_beside(Settings(variables.values), name)
     # This rejects a secret, which the output would show.
     read_single(template, variables, {})
     if port is None:
