@@ -12,6 +12,7 @@ from harness.http_servers import ScriptedHTTP, respond
 from harness.sockets import Server, answer, close, hang, say
 from harness.tls import TLS, Authority
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.protocols.redis.client import encode
 from service_precheck.system import clock
 from service_precheck.targets.groups import leaves
 
@@ -161,6 +162,22 @@ def test_a_url_at_another_server(behaviour, cause, enter):
     assert not has_password(server)
 
 
+@pytest.mark.slow
+def test_a_primary_with_tls_behind_a_plain_sentinel(enter, authority):
+    """Each server must answer before it gets the password."""
+    primary = enter(only_tls(authority))
+    address = encode(("ip", "127.0.0.1", "port", str(primary.port)))
+
+    def as_sentinel(connection):
+        while request := connection.read():
+            connection.write(address if b"MASTER" in request else b"+PONG\r\n")
+
+    url = f"redis+sentinel://:{PASSWORD}@{enter(Server(as_sentinel)).address}/main"
+    assert not ask_with("env(REDIS_URL)", REDIS_URL=url).ready
+    assert primary.connections
+    assert not has_password(primary)
+
+
 def asks_for_clear_text(authority):
     """Return a PostgreSQL server with TLS that asks for the password, and then leaves."""
     tls = TLS(authority.issue())
@@ -180,6 +197,9 @@ def asks_for_clear_text(authority):
     [
         ("", {}, False, False),
         ("", {}, True, True),
+        ("", {"PGSSLCERT": "/missing"}, False, False),
+        ("", {"PGSSLCERT": "/missing"}, True, True),
+        ("?sslcert=/missing", {}, True, False),
         ("?sslmode=require", {}, False, True),
         ("?sslmode=prefer", {}, False, True),
         ("", {"PGSSLMODE": "require"}, False, True),
@@ -195,4 +215,4 @@ def test_clear_text_for_postgresql(
     url = f"postgres://app:{PASSWORD}@{server.address}/shop{query}"
     verdict = ask_with(form, DATABASE_URL=url, **variables)
     assert has_password(server) == gets_password
-    assert (verdict.ready and "sslmode=require" in verdict.warning) == (not gets_password)
+    assert (verdict.ready and "sslmode=" in verdict.warning) == (not gets_password)

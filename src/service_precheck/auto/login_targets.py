@@ -314,6 +314,7 @@ def _logging_in(
             tls_settings=tuple(map(shown, found.sources.tls)),
             empty_password="" if names_password(written) else shown(found.sources.empty_password),
             user_may_be_password=_has_one_word(found) and not written.has(USER),
+            has_own_sslcert=bool(found.demands.sslcert) and not found.demands.is_inherited,
         )
         try:
             nodes.append(validate(_targets(connection, written, inference)))

@@ -2,9 +2,12 @@
 
 | the file | meaning |
 |---|---|
-| is missing | Nothing, as in libpq. Some images name such a file on purpose. |
+| is missing | Nothing, as in libpq. Some images name such a file on purpose. (*) |
 | has a key, in it or in `sslkey` | It is the client's certificate. |
 | has no key | It is the server's authority, as in Prisma. |
+
+(*) If a discovered URL names it and no mode, the gate skips the login: for node-postgres, which may
+have the file, it means TLS.
 
 Each attempt looks again, because the file may arrive late.
 """
@@ -39,7 +42,14 @@ _UNVERIFIED = (Cause.TLS_UNTRUSTED, Cause.TLS_EXPIRED, Cause.TLS_NAME, Cause.TLS
 def following(target: Target, probe: Callable[[Target], Verdict]) -> Verdict:
     """Run a probe with the options that the file in `#sslcert=` implies. Raises NotReady."""
     path = target[SSLCERT]
-    if not path or target[STARTTLS] == "off" or _is_missing(path):
+    if not path or target[STARTTLS] == "off":
+        return probe(target)
+    if _is_missing(path):
+        has_mode = wants_tls(target) or target.has(STARTTLS)
+        is_in_string = target.inference and target.inference.has_own_sslcert
+        if is_in_string and target.has_password() and not has_mode:
+            seen = f"{path} does not exist here, but the application may have it, and require TLS"
+            raise cannot_log_in(seen, "give the gate that file, or add sslmode= to the URL")
         return probe(target)
     if target[SSLKEY] or b"PRIVATE KEY-----" in read_bytes(path, MAX_FILE_BYTES):
         if allows_requiring_tls(target):

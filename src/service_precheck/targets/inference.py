@@ -42,6 +42,7 @@ class Inference(NamedTuple):
     tls_settings: the names of the separate settings for TLS.
     empty_password: the name of the setting for the password, if it is empty.
     user_may_be_password: True for `redis://WORD@cache`, even beside a separate password.
+    has_own_sslcert: True if `#sslcert=` comes from the driver's string, and not from PGSSLCERT.
     """
 
     settings: tuple[str, ...] = ()
@@ -52,3 +53,4 @@ class Inference(NamedTuple):
     tls_settings: tuple[str, ...] = ()
     empty_password: str = ""
     user_may_be_password: bool = False
+    has_own_sslcert: bool = False

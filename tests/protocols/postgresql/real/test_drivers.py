@@ -235,8 +235,8 @@ def test_direct_tls_behind_a_router(
         ("", {"PGSSLCERT": "/missing.crt"}),
         ("", {"PGSSLCERT": "/dev/null/a.crt", "PGSSLKEY": "/missing.key"}),
         ("", {"PGSSLKEY": "/missing.key"}),
-        ("?sslcert=/missing.crt", {}),
-        ("?sslcert=/missing.crt&sslkey=/missing.key", {}),
+        ("?sslcert=/missing.crt&sslmode=prefer", {}),
+        ("?sslcert=/missing.crt&sslkey=/missing.key&sslmode=prefer", {}),
     ],
 )
 def test_a_missing_client_certificate(
@@ -268,7 +268,7 @@ def test_a_client_certificate_that_arrives_late(
         url = f"postgresql://{AT}{server.address}/postgres{query}"
         assert not works(url)
         assert ask_with(url).cause == "tls-client-cert"
-        assert "client certificate" in ask_with("auto#login", DATABASE_URL=url).login_reason
+        assert "does not exist here" in ask_with("auto#login", DATABASE_URL=url).login_reason
         late.write_text(made.chain.read_text())
         for same in (url, f"{url}&sslmode=prefer"):
             assert works(same)
