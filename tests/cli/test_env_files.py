@@ -35,6 +35,15 @@ def test_the_command_gets_the_variables():
 
 
 @pytest.mark.slow
+def test_a_locale_without_utf_8():
+    """The command gets the bytes of the file."""
+    Path(".env").write_text("A=tülip", encoding="utf-8")
+    locale = {"LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"}
+    done = run("--env-file=.env", "-q", "localhost", "--", "printenv", "A", env=locale)
+    assert done.stdout == "tülip\n"
+
+
+@pytest.mark.slow
 def test_a_pipe():
     """People decrypt a file into a pipe."""
     with Gate("--env-file=/dev/stdin", "env(HOST)", stdin=subprocess.PIPE) as gate:

@@ -14,7 +14,7 @@ FILES = {
     "a.yaml": "db:\n  # Größe: 1\n  host: db\n  port: 3306\n  user: app\n  password: tülip\n",
     "list.yml": "mysql:\n  hosts: [db]\n  user: app\n  password: tülip\n",
     "maps.yml": "mysql:\n  - {host: db, port: 3306, user: app, password: tülip}\n",
-    "a.json": '{\n\t"mysql": {"host": "db", "user": "app", "password": "t\\u00fclip"}\n}\n',
+    "a.json": '{\n\t"db": {"host": "db", "port": 3306.0, "user": "app", "password": "t\\u00fclip"}\n}\n',
     "appsettings.json": """{ /* main
  */ "ConnectionStrings": {
     "A": "Server=db;Port=3306;Uid=app;Pwd=tülip", // not 5432
@@ -187,6 +187,12 @@ def test_a_missing_file(subcommand, others):
     done = call(subcommand, "auto#login#file=late.json", *others, env={"DB_HOST": "127.0.0.1"})
     assert done.status == 2
     assert "No such file or directory" in done.stderr
+
+
+@pytest.mark.parametrize("path", FILES)
+def test_an_empty_file(path):
+    """It replaces an optional file."""
+    assert found(path, "\n") == []
 
 
 def test_rbac_reads_no_file():

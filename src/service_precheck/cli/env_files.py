@@ -36,5 +36,6 @@ def load(
                 note = f"{name} in {source_name(path)} refers to a variable that is not set"
                 print_error(f"{command_name()}: note: {note}, so it keeps its ${{...}}\n")
     for name, value in loaded.items():
-        os.environ.setdefault(name, value)
+        # The command gets UTF-8, even if the locale has another encoding.
+        os.environ.setdefault(os.fsdecode(name.encode()), os.fsdecode(value.encode()))
     return {**loaded, **environment}

@@ -39,6 +39,8 @@ def with_file(
     The references in a dotenv file get their values from the `environment` and the earlier files.
     """
     reject_nul(text)
+    if not text.strip():
+        return earlier
     try:
         documents = list(_documents(path, text, environment, earlier.values))
     except RecursionError:
@@ -78,6 +80,8 @@ def _values_in(value: object, name: str) -> Iterator[tuple[str, str]]:
         value = ",".join(value)
     if isinstance(value, list):
         value = dict(enumerate(value))
+    if isinstance(value, float) and value.is_integer():
+        value = int(value)
     if isinstance(value, dict) and value:
         for key, item in value.items():
             yield from _values_in(item, _joined(name, str(key)))
