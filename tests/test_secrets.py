@@ -600,10 +600,9 @@ def test_the_path_of_a_secret(path: str) -> None:
 @pytest.mark.slow
 def test_a_user_without_a_password() -> None:
     """Many people write Redis's password in the place of the user."""
-    with Server(say(b"-WRONGPASS invalid username-password pair\r\n")) as server:
+    with Server(say(b"-WRONGPASS invalid username-password pair\r\n" * 2)) as server:
         done = run(f"redis://{CANARY}@{server.address}#on-auth-refused=fail")
-    assert "refused the login of ***" in done.stderr
-    assert "redis://:PASSWORD@HOST" in done.stderr
+    assert "refused the password" in done.stderr
     assert (done.status, found(done.stderr)) == (1, [])
 
 

@@ -14,7 +14,7 @@ FILES = {
     "a.yaml": "db:\n  # Größe: 1\n  host: db\n  port: 3306\n  user: app\n  password: tülip\n",
     "list.yml": "mysql:\n  hosts: [db]\n  user: app\n  password: tülip\n",
     "maps.yml": "mysql:\n  - {host: db, port: 3306, user: app, password: tülip}\n",
-    "a.json": '{\n\t"db": {"host": "db", "port": 3306.0, "user": "app", "password": "t\\u00fclip"}\n}\n',
+    "a.json": '{\n\t"db": {"host": "db", "port": 3306.0, "user": "app", "pw": "t\\u00fclip"}\n}',
     "appsettings.json": """{ /* main
  */ "ConnectionStrings": {
     "A": "Server=db;Port=3306;Uid=app;Pwd=tülip", // not 5432

@@ -72,13 +72,12 @@ def test_doubts_apply_to_the_word(setting: str) -> None:
     ("password", "login", "count"),
     [
         ("kettle", encode(("AUTH", WORD, "kettle")), 1),
-        ("stale", AS_PASSWORD, 2),
         (WORD, AS_PASSWORD, 1),
         (WORD, encode(("AUTH", WORD, WORD)), 2),
     ],
 )
 def test_beside_a_separate_password(text: str, password: str, login: bytes, count: int) -> None:
-    """A driver may ignore that variable, so the word can still be the password."""
+    """The word is then the user, unless it is that password. The output still masks it."""
     with Server(accepting(login)) as server:
         variables = {"REDIS_URL": f"redis://{WORD}@{server.address}", "REDIS_PASSWORD": password}
         verdict = ask_with(text, **variables)
@@ -86,6 +85,13 @@ def test_beside_a_separate_password(text: str, password: str, login: bytes, coun
     assert logins_at(server) == count
     target = single(text, variables)
     assert WORD not in f"{verdict.seen} {target} {target.short_name(with_port=True)}"
+
+
+def test_a_wrong_separate_password() -> None:
+    """The gate does not fall back to the default user, which may need no password."""
+    with Server(accepting(AS_PASSWORD)) as server:
+        variables = {"REDIS_URL": f"redis://{WORD}@{server.address}", "REDIS_PASSWORD": "wrong"}
+        assert ask_with("auto#login", **variables).cause == "auth-refused"
 
 
 def test_explain_masks_the_word() -> None:

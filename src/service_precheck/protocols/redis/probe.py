@@ -104,11 +104,9 @@ def _log_in(target: Target, client: Client) -> str:
             client.call("PING")
     if not _has_one_word(target):
         return client.log_in(target.login_user, password)
-    # The server's ACL LOG shows the name of a refused user. So the word is first a password, unless
-    # the settings have another one.
-    logins = [("", word), (word, password)]
-    if password not in ("", word):
-        logins.reverse()
+    # The server's ACL LOG shows the name of a refused user, so the word is first a password. Beside
+    # another password, it is only a user.
+    logins = [("", word), (word, password)] if password in ("", word) else [(word, password)]
     last, refusals = client.stream.attempt.state(_LastLogin), []
     for user, secret in sorted(logins, key=lambda login: login[0] != last.user):
         try:
