@@ -37,7 +37,7 @@ _SWITCH_WORDS = ("true", "yes", "on", "enable", "enabled", "1", "no", "disable",
 
 def parse(text: str) -> Node:
     """Return the tree of one target or group. Raises UsageError."""
-    return parse_all([(text, "")], probed=False).members[0]
+    return parse_all([(text, "")], probed=False, reads_files=False).members[0]
 
 
 def parse_all(
@@ -47,15 +47,14 @@ def parse_all(
     probed: bool = True,
     allows_skipping: bool = False,
     in_annotation: bool = False,
-    files: FileSettings | None = None,
+    reads_files: bool = True,
 ) -> Group:
     """Return `all(...)` of the targets in `texts`. Raises UsageError for all invalid texts.
 
     Each text comes with its place, such as "argument 2". The values of variables, as in
-    `env(DB_HOST):5432`, come from `environment`, or else from the `files` of `auto#file=`, which
-    this reads unless the caller has. If the targets will be `probed`, the variables with their
-    passwords must be set, too, and libpq's variables apply. The files that options name must then
-    be valid.
+    `env(DB_HOST):5432`, come from `environment`, or with `reads_files`, from the files of
+    `auto#file=`. If the targets will be `probed`, the variables with their passwords must be set,
+    too, and libpq's variables apply. The files that options name must then be valid.
 
     With `allows_skipping`, a missing or unusable value is not an error under `#on-timeout=start`.
     See `Target.unusable`. With `in_annotation`, no target may run a program. The target `auto`
@@ -63,7 +62,7 @@ def parse_all(
     """
     texts, environment = list(texts), environment or {}
     plain = builder_for(Variables(environment), probed=probed, allows_skipping=allows_skipping)
-    files = files or _files_for_variables([text for text, _ in texts], plain)
+    files = _read_files([text for text, _ in texts], plain) if reads_files else NO_FILES
     variables = Variables(environment, files=files)
     builder = builder_for(variables, probed=probed, allows_skipping=allows_skipping)
     members: list[Node] = []
@@ -91,7 +90,7 @@ def parse_all(
             break
     if errors:
         raise UsageError(*errors)
-    return Group(GroupKind.ALL, len(members), _with_distinct_names(members))
+    return Group(GroupKind.ALL, len(members), _with_distinct_names(members), files=files)
 
 
 def names_files(text: str) -> bool:
@@ -99,11 +98,10 @@ def names_files(text: str) -> bool:
     return text.lstrip().startswith("auto#") and "#file=" in text
 
 
-def _files_for_variables(texts: list[str], builder: Builder) -> FileSettings:
-    """Return the settings of `auto#file=`, if another target may use them. Raises UsageError."""
+def _read_files(texts: list[str], builder: Builder) -> FileSettings:
+    """Return the settings of `auto#file=`, which the other targets may use. Raises UsageError."""
     with_files = list(filter(names_files, texts))
-    others = (text for text in texts if not names_files(text))
-    if not with_files or not any("env(" in text or "-env=" in text for text in others):
+    if not with_files:
         return NO_FILES
     from service_precheck.auto.files import read_files  # noqa: PLC0415 only auto needs them
     from service_precheck.targets.auto import FILE, merged  # noqa: PLC0415
@@ -112,7 +110,10 @@ def _files_for_variables(texts: list[str], builder: Builder) -> FileSettings:
     for text in with_files:
         # The caller reports such an error, with its place.
         with suppress(UsageError):
-            nodes.append(_read(text, builder))
+            node = _read(text, builder)
+            if builder.probed:
+                check_files(node)
+            nodes.append(node)
     return read_files(merged(nodes)[FILE], builder.variables.environment)
 
 
@@ -122,22 +123,18 @@ def expanded(
     *,
     optional: bool = False,
     has_timeout: bool = False,
-    takes_env_file: bool = False,
 ) -> Group:
     """Return the targets with the discovered ones in place of `auto`.
 
     With `has_timeout`, the caller limits the whole wait, and wants it to fail at that time. So the
     discovered targets do not get their default timeouts, after which the gate would open.
-    With `takes_env_file`, advice may show the option `--env-file`.
-    Raises UsageError if `auto#required` finds no server, or if a file is unusable.
+    Raises UsageError if `auto#required` finds no server.
     """
     if not root.has_auto:
         return root
     from service_precheck.auto.expand import expand  # noqa: PLC0415 only auto needs it
 
-    return expand(
-        root, environment, optional=optional, has_timeout=has_timeout, takes_env_file=takes_env_file
-    )
+    return expand(root, environment, optional=optional, has_timeout=has_timeout)
 
 
 def builder_for(variables: Variables, *, probed: bool, allows_skipping: bool = False) -> Builder:

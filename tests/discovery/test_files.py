@@ -127,6 +127,14 @@ def test_other_targets_see_the_file(text, target, expected):
     assert spelled(found(".env", text, target)) == f"postgresql://app:pw@db:5432{expected}"
 
 
+def test_a_variable_replaces_a_named_setting():
+    """`auto` and `env(NAME)` must agree on the server. A service link replaces nothing."""
+    settings = "DB_HOST=real | DB_PORT=tcp://10.0.0.1:1"
+    text = "db: {host: localhost, port: 5432, user: app, password: pw}"
+    sent = found("a.yaml", text, "env(db.host)", "env(db.host):env(db.port)", settings=settings)
+    assert spelled(sent) == "postgresql://app:pw@real:5432/ real:5432"
+
+
 def test_another_option_for_a_secret():
     """The probe would wait for ever for the variable."""
     with pytest.raises(UsageError, match="does not read the files of auto"):
@@ -163,7 +171,7 @@ UNUSABLE = [
     (".env", REFERENCES, "insert more than 1 MiB", 18),
     ("a.json", str([1] * (MAX_VALUES + 1)), "more than 20,000 values", 0),
     ("a.ini", "".join(f"a{n}=1\n" for n in range(MAX_VALUES + 1)), "more than 20,000 values", 0),
-    (".env", "#" * 300_000, "longer than 256 KiB", 0),
+    (".env", "#" * 300_000, "larger than 256 KiB", 0),
 ]
 
 
@@ -176,7 +184,7 @@ def test_an_unusable_file(path, content, problem, line):
         found(path, content, settings=PG)
     message = str(raised.value)
     assert problem in message
-    assert f"(auto#file={f', line {line}' if line else ''}: '{path}')" in message
+    assert f"(auto#file{f', line {line}' if line else ''}: '{path}')" in message
     assert "nter2" not in message
 
 
@@ -213,3 +221,4 @@ def test_rbac_reads_no_file():
 def test_a_profile_names_no_server(path, text):
     """The application may use another profile."""
     assert found(path, text) == []
+    assert "profiles and later documents" in call("explain", f"auto#file={path}").stdout

@@ -6,7 +6,7 @@ from pathlib import Path
 
 # The constants behind each row
 ROWS = (
-    "system.files.MAX_SETTINGS_BYTES",
+    "targets.input_files.MAX_SETTINGS_BYTES",
     "discovery.files.MAX_VALUES",
     "formats.dotenv.MAX_INSERTED_LENGTH",
     "formats.yaml.MAX_DEPTH",

@@ -3,7 +3,9 @@
 import os
 from collections.abc import Mapping
 
+from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.core.errors import UsageError, invalid
+from service_precheck.core.file_settings import NO_FILES
 from service_precheck.core.runtime import Runtime
 from service_precheck.net.dns.config import Files
 from service_precheck.system.environment import detect_runtime
@@ -11,9 +13,7 @@ from service_precheck.targets.auto import FILE, REQUIRED, merged
 from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Group, is_auto
 from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
-from service_precheck.targets.target import Target
 
-from .files import read_files
 from .found_targets import Discovery, discover, settings_behind
 
 MAX_NOTES = 100
@@ -27,12 +27,11 @@ def discover_here(
     *,
     optional: bool = False,
     has_timeout: bool = False,
-    takes_env_file: bool = False,
 ) -> Discovery:
     """Return what `auto` finds.
 
     With `optional`, nothing waits for the servers, unless they are `#required`. Raises UsageError
-    if `#required` finds none, and for an unusable file.
+    if `#required` finds none.
     """
     auto = merged(root.members)
     # The options of several `auto` may contradict each other.
@@ -40,19 +39,20 @@ def discover_here(
         raise UsageError(*errors)
     if optional and not auto[REQUIRED]:
         auto = auto.with_option(OPTIONAL, True)
-    files = read_files(auto[FILE], environment)
-    pod = _own_pod(environment)
+    pod, files = _own_pod(environment), root.files
     found = discover(environment, auto, root.members, pod, files=files, has_timeout=has_timeout)
     if auto[REQUIRED] and not found.has_server:
-        raise _no_server(found, way_to_settings(auto, takes_env_file=takes_env_file))
+        raise _no_server(found, way_to_settings(root, environment))
     return found
 
 
-def way_to_settings(auto: Target, *, takes_env_file: bool) -> str:
-    """Return the advice if `auto` finds no server. Only commands take `--env-file`."""
-    if auto[FILE]:
+def way_to_settings(root: Group, environment: Mapping[str, str]) -> str:
+    """Return the advice if `auto` finds no server."""
+    if root.files.variants:
+        return "profiles and later documents do not count, so name the servers as targets"
+    if merged(root.members)[FILE]:
         return "name the servers as targets"
-    if takes_env_file and os.path.exists(".env"):
+    if os.path.exists(".env") and not environment.get(variable(ENV_FILE)):
         return "to load this folder's .env, add --env-file .env"
     return "name the servers as targets, or add their file with auto#file=PATH"
 
@@ -71,15 +71,12 @@ def expand(
     *,
     optional: bool = False,
     has_timeout: bool = False,
-    takes_env_file: bool = False,
 ) -> Group:
     """Return the written targets followed by the discovered ones, with notes about the latter.
 
     Raises UsageError.
     """
-    found = discover_here(
-        root, environment, optional=optional, has_timeout=has_timeout, takes_env_file=takes_env_file
-    )
+    found = discover_here(root, environment, optional=optional, has_timeout=has_timeout)
     notes = []
     for node in found.targets:
         names = settings_behind(node)
@@ -94,10 +91,12 @@ def expand(
     del notes[MAX_NOTES:]
     members = [node for node in root.members if not is_auto(node)]
     if not (found.targets or members):
-        advice = way_to_settings(merged(root.members), takes_env_file=takes_env_file)
+        advice = way_to_settings(root, environment)
         notes.append(f"found no database, cache, queue or search server to check; {advice}")
     members += found.targets
-    return root.replace(need=len(members), members=tuple(members), notes=tuple(notes))
+    return root.replace(
+        need=len(members), members=tuple(members), notes=tuple(notes), files=NO_FILES
+    )
 
 
 def _own_pod(environment: Mapping[str, str]) -> tuple[str, ...] | None:

@@ -1,22 +1,22 @@
 """`--env-file`: set variables for the gate, its probes and its command."""
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 
+from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.formats import dotenv
 from service_precheck.formats.text import InvalidText
 from service_precheck.system.environment import command_name
-from service_precheck.system.files import MAX_SETTINGS_BYTES
+from service_precheck.targets.input_files import MAX_SETTINGS_BYTES, read_input, source_name
 from service_precheck.targets.masking import mask
 
-from .files import read_input, source_name
 from .printing import print_error
 
 OPTION = "--env-file"
 
 
 def load(
-    paths: Iterable[str], environment: Mapping[str, str], timeout: float | None = None
+    paths: Sequence[str], environment: Mapping[str, str], timeout: float | None = None
 ) -> dict[str, str]:
     """Add the variables in some files to this process, and return the `environment` with them.
 
@@ -38,4 +38,5 @@ def load(
     for name, value in loaded.items():
         # The command gets UTF-8, even if the locale has another encoding.
         os.environ.setdefault(os.fsdecode(name.encode()), os.fsdecode(value.encode()))
-    return {**loaded, **environment}
+    # The option's own variable keeps the advice from proposing it again.
+    return {**loaded, **environment, variable(ENV_FILE): paths[-1]}

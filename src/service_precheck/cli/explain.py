@@ -42,9 +42,8 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     root = request.root
     blocks = ["\n".join(explained(node, files)) for node in root.members if not is_auto(node)]
     if root.has_auto:
-        auto, takes_env_file = merged(root.members), request.takes_env_file
-        found = discover_here(root, request.environment, takes_env_file=takes_env_file)
-        advice = way_to_settings(auto, takes_env_file=takes_env_file)
-        blocks.append("\n".join(explained_auto(auto, found, advice)))
+        found = discover_here(root, request.environment)
+        advice = way_to_settings(root, request.environment)
+        blocks.append("\n".join(explained_auto(merged(root.members), found, advice)))
     print(*blocks, sep="\n\n")
     return 0

@@ -136,12 +136,7 @@ def run(
             SYNTAX.program, arguments, parsed, environment, probed=True, allows_skipping=True
         )
         has_timeout = bool(request.options["timeout"])
-        root = expanded(
-            request.root,
-            environment,
-            has_timeout=has_timeout,
-            takes_env_file=request.takes_env_file,
-        )
+        root = expanded(request.root, environment, has_timeout=has_timeout)
         return _wait_and_open(request._replace(root=root), arguments)
     except UsageError as error:
         return report_errors(error, parsed.options)

@@ -13,7 +13,6 @@ from service_precheck.arguments import (
     with_advice,
 )
 from service_precheck.core.errors import InvalidInput, UsageError
-from service_precheck.core.file_settings import NO_FILES
 from service_precheck.reading import TARGETS_VARIABLE, annotation_lines, lines, parse_all
 from service_precheck.system import extras
 from service_precheck.targets.advice.foreign_syntax import (
@@ -22,9 +21,9 @@ from service_precheck.targets.advice.foreign_syntax import (
     starts_with_tool,
 )
 from service_precheck.targets.groups import Group
+from service_precheck.targets.input_files import read_input, source_name
 
 from .annotations import TARGETS_FILE
-from .files import read_input, source_name
 
 MAX_FILE_BYTES = 4 * 1024 * 1024
 
@@ -39,11 +38,6 @@ class Request(NamedTuple):
     root: Group
     command: tuple[str, ...]
     environment: Mapping[str, str]
-
-    @property
-    def takes_env_file(self) -> bool:
-        """True if advice may show `--env-file`, because the command line lacks it."""
-        return not self.options[ENV_FILE.name]
 
 
 def read_request(
@@ -79,7 +73,7 @@ def read_request(
             allows_skipping=allows_skipping,
             in_annotation=bool(annotations),
             # `rbac` runs on another machine than the gate, and reads no settings.
-            files=None if ENV_FILE.name in parsed.options else NO_FILES,
+            reads_files=ENV_FILE.name in parsed.options,
         )
     except UsageError as error:
         errors += error.errors

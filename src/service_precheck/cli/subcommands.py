@@ -25,6 +25,7 @@ common options:
   -v, --verbose           show every attempt
   -q, --quiet             show only failures
   -o, --output FORMAT     show the progress as plain, json or live
+  --env-file PATH         set the variables in this dotenv file
 
 subcommands:
 {subcommands}

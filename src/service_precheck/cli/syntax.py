@@ -96,12 +96,7 @@ class Syntax(NamedTuple):
 
     def expand(self, request: Request, *, optional: bool) -> Group:
         """Replace `auto` with the targets that it finds, and print its notes."""
-        root = expanded(
-            request.root,
-            request.environment,
-            optional=optional,
-            takes_env_file=request.takes_env_file,
-        )
+        root = expanded(request.root, request.environment, optional=optional)
         self._print_notes((AUTO, note) for note in root.notes)
         found = (target for target in leaves(root) if target.found_in)
         self._print_notes((target.name, note) for target in found for note in target.notes)

@@ -18,6 +18,7 @@ from service_precheck.formats.text import InvalidText, reject_nul
 from service_precheck.system import extras
 
 from .settings.names import MAX_NAME_LENGTH
+from .settings.values import Settings, letters_of
 
 MAX_VALUES = 20_000
 _BY_SUFFIX = {
@@ -57,6 +58,16 @@ def with_file(
             else:
                 values[name] = value
     return FileSettings(values, {**earlier.variants, **variants})
+
+
+def with_replacements(files: FileSettings, environment: Mapping[str, str]) -> FileSettings:
+    """Return the settings in which `db.host` has the value of `DB_HOST`, if that replaces it."""
+    settings = Settings(environment, files)
+    values = dict(files.values)
+    for name in values:
+        for winner in settings.named([letters_of(name)]):
+            values[name] = settings.exact[winner]
+    return FileSettings(values, files.variants)
 
 
 def flattened(document: object) -> dict[str, str]:

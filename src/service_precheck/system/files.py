@@ -19,8 +19,6 @@ from .environment import secret_problem
 
 # Even the token of a large directory has only a few KiB.
 MAX_SECRET_BYTES = 65_536
-# The limit for `--env-file` and `auto#file=`
-MAX_SETTINGS_BYTES = 256 * 1024
 if sys.platform == "win32":
     NONBLOCKING = 0
 else:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from enum import StrEnum, auto
 from typing import Final, TypeVar, cast
 
+from service_precheck.core.file_settings import NO_FILES, FileSettings
 from service_precheck.core.immutable import Immutable
 from service_precheck.core.text import escaped
 
@@ -41,6 +42,7 @@ class Group(Immutable):
 
     The member of a `not` group must be gone. `given` contains the group's options. The group of
     all targets may have `notes` for the start of the log, which describe what `auto` has found.
+    Before that, it has the settings in the `files` of `auto#file=`.
     """
 
     def __init__(
@@ -50,12 +52,14 @@ class Group(Immutable):
         members: tuple[Node, ...],
         given: Given = (),
         notes: tuple[str, ...] = (),
+        files: FileSettings = NO_FILES,
     ) -> None:
         self.kind: Final = kind
         self.need: Final = need
         self.members: Final = members
         self.given: Final = given
         self.notes: Final = notes
+        self.files: Final = files
 
     @property
     def has_auto(self) -> bool:

@@ -14,6 +14,7 @@ from django.db import connections
 from service_precheck.connections.connection import Connection
 from service_precheck.connections.hosts import LOCALHOST
 from service_precheck.core.errors import UsageError, invalid
+from service_precheck.core.file_settings import NO_FILES, FileSettings
 from service_precheck.monitor.calls import CallLimits
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.settings import REQUESTS_KEY
@@ -72,16 +73,18 @@ class Project:
     config: the setting PRECHECK.
     unwatched: True for each backend that needs no check, None for the others that have none.
     notes: a sentence for each backend that we cannot check.
+    files: the settings of `auto#file=`.
     """
 
     config: Mapping[str, Any] = field(default_factory=dict, repr=False)
     targets: list[Node] = field(default_factory=list)
     unwatched: dict[str, bool | None] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
+    files: FileSettings = NO_FILES
 
     def root(self) -> Group:
         """Return the group of all targets."""
-        return Group(GroupKind.ALL, len(self.targets), tuple(self.targets))
+        return Group(GroupKind.ALL, len(self.targets), tuple(self.targets), files=self.files)
 
 
 def read_project(*, allows_skipping: bool = False) -> Project:
@@ -106,6 +109,7 @@ def read_project(*, allows_skipping: bool = False) -> Project:
         if backend.name not in project.unwatched:
             _add(project, backend)
     project.targets += own.members
+    project.files = own.files
     if not project.targets:
         problem = ". ".join(("the settings contain nothing to check", *project.notes))
         raise invalid(problem, 'add a database, or PRECHECK["targets"]', "")

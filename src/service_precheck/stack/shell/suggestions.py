@@ -344,7 +344,7 @@ def _is_valid(target: str) -> bool:
     if not example or "$" in example:
         return False
     try:
-        parse_all([(example, "")], {}, probed=False)
+        parse_all([(example, "")], {}, probed=False, reads_files=False)
     except UsageError:
         return False
     return True

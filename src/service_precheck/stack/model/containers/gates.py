@@ -18,7 +18,6 @@ from service_precheck.arguments import (
 )
 from service_precheck.connections.text import strictly_decoded
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
-from service_precheck.core.file_settings import NO_FILES
 from service_precheck.core.runtime import Runtime
 from service_precheck.migrations.needs import check_options
 from service_precheck.reading import TARGETS_VARIABLE, builder_for, lines, names_files, parse_all
@@ -479,7 +478,7 @@ def _parse(
     """Return either the targets, or the errors in them."""
     try:
         return parse_all(
-            entries, values, probed=False, in_annotation=in_annotation, files=NO_FILES
+            entries, values, probed=False, in_annotation=in_annotation, reads_files=False
         ).members, ()
     except UsageError as error:
         return (), error.errors

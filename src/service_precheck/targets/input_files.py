@@ -1,4 +1,4 @@
-"""Read a file that an option of the command line names. It may be a pipe, or standard input."""
+"""Read a file that an option names, before the first probe. It may be a pipe."""
 
 import io
 import os
@@ -6,7 +6,11 @@ import os
 from service_precheck.core.errors import invalid
 from service_precheck.core.text import escaped, seconds
 from service_precheck.system import threads
-from service_precheck.targets.masking import mask
+
+from .masking import mask
+
+# The limit for `--env-file` and `auto#file=`
+MAX_SETTINGS_BYTES = 256 * 1024
 
 
 def read_input(path: str, option: str, max_bytes: int, timeout: float | None) -> str:
@@ -24,10 +28,14 @@ def read_input(path: str, option: str, max_bytes: int, timeout: float | None) ->
         after = seconds(timeout or 0)
         raise TimeoutError(f"gave up after {after}, while reading {source_name(path)}") from None
     except OSError as error:
-        raise invalid(f"cannot read the file: {error.strerror}", "", option, given=shown) from None
+        problem, advice = (
+            f"cannot read the file: {error.strerror}",
+            "check its path and its permissions",
+        )
+        raise invalid(problem, advice, option, given=shown) from None
     if len(data) > max_bytes:
         limit = f"{max_bytes >> 20} MiB" if max_bytes >> 20 else f"{max_bytes >> 10} KiB"
-        raise invalid(f"the file is larger than {limit}", "", option, given=shown)
+        raise invalid(f"the file is larger than {limit}", "name a smaller one", option, given=shown)
     try:
         return decoded(data)
     except InvalidText as error:
