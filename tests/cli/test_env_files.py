@@ -75,9 +75,19 @@ def test_a_missing_name():
     """The note names the variable in the file, because the reference may be part of a password."""
     Path(".env").write_text("REDIS_HOST=kv\nREDIS_PASSWORD=tu${lip7}")
     done = call("explain", "auto#login", env={"PRECHECK_ENV_FILE": ".env"})
-    assert "REDIS_PASSWORD in .env refers to a variable that is not set" in done.stderr
+    assert "REDIS_PASSWORD refers to a variable that is not set" in done.stderr
     assert "does not log in" in done.stdout
     assert "lip7" not in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("option", ["--env-file=.env", "auto#file=.env"])
+@pytest.mark.parametrize("target", ["redis://kv#password-env=PW", "redis://:env(PW)@kv"])
+def test_a_missing_name_in_a_written_target(option, target):
+    """The server must not get the reference as a password."""
+    Path(".env").write_text("PW=${NOPE}")
+    done = call("check", option, target)
+    assert done.status == 2
+    assert "variable PW refers to a variable that is not set" in done.stderr
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 import pytest
 
+from service_precheck.core.file_settings import Incomplete
 from service_precheck.formats import dotenv
 
 
@@ -17,6 +18,7 @@ from service_precheck.formats import dotenv
         ("${MISSING:-${OWN}}", "own"),
         ("${OWN:?set it}", "own"),
         ("${LITERAL}", "${OWN}"),
+        ("pa$ONLY_REAL${ONLY_REAL}", "pa$ONLY_REAL1"),
         ("pa$$word$", "pa$$word$"),
         (" # only a comment", ""),
         ('"two\nlines"', "two\nlines"),
@@ -25,12 +27,15 @@ from service_precheck.formats import dotenv
 def test_references(written, value):
     """The real variables come first, then this file, and then the earlier files."""
     text = f"OWN=own\nREAL=file\nEMPTY=\nLITERAL='${{OWN}}'\nVALUE={written}\nLATER=later\n"
-    found = dotenv.read(text, {"REAL": "real"}, {"OWN": "earlier", "EARLIER": "earlier"})
-    assert found.values["VALUE"] == value
-    assert found.incomplete == []
+    environment = {"REAL": "real", "ONLY_REAL": "1"}
+    found = dotenv.read(text, environment, {"OWN": "earlier", "EARLIER": "earlier"})
+    assert found["VALUE"] == value
+    assert not isinstance(found["VALUE"], Incomplete)
 
 
 @pytest.mark.parametrize("written", ["a${MISSING}b", "${VALUE}", "${MISSING:?set it}"])
 def test_a_missing_name(written):
     """The reference stays, so that discovery sees a placeholder instead of a shorter password."""
-    assert dotenv.read(f"VALUE={written}", {}, {}) == ({"VALUE": written}, ["VALUE"])
+    found = dotenv.read(f"VALUE={written}\nCOPY=${{VALUE}}", {}, {})
+    assert found == {"VALUE": written, "COPY": written}
+    assert all(isinstance(value, Incomplete) for value in found.values())

@@ -4,10 +4,11 @@ import os
 from collections.abc import Mapping, Sequence
 
 from service_precheck.arguments import ENV_FILE, variable
+from service_precheck.core.file_settings import INCOMPLETE, Incomplete
 from service_precheck.formats import dotenv
 from service_precheck.formats.text import InvalidText
 from service_precheck.system.environment import command_name
-from service_precheck.targets.input_files import MAX_SETTINGS_BYTES, read_input, source_name
+from service_precheck.targets.input_files import MAX_SETTINGS_BYTES, read_input
 from service_precheck.targets.masking import mask
 
 from .printing import print_error
@@ -26,16 +27,15 @@ def load(
     for path in paths:
         text = read_input(path, OPTION, MAX_SETTINGS_BYTES, timeout)
         try:
-            found = dotenv.read(text, environment, loaded)
+            loaded |= dotenv.read(text, environment, loaded)
         except InvalidText as error:
+            error.correction += "; for other formats, write auto#file=PATH"
             raise error.in_file(mask(path), OPTION) from None
-        loaded |= found.values
-        for name in found.incomplete:
-            if name not in environment:
-                # The name of the missing variable may be a part of a password.
-                note = f"{name} in {source_name(path)} refers to a variable that is not set"
-                print_error(f"{command_name()}: note: {note}, so it keeps its ${{...}}\n")
     for name, value in loaded.items():
+        if isinstance(value, Incomplete) and name not in environment:
+            # The name of the missing variable may be a part of a password.
+            note = f"{name} {INCOMPLETE}, so the reference stays in its value"
+            print_error(f"{command_name()}: note: {note}\n")
         # The command gets UTF-8, even if the locale has another encoding.
         os.environ.setdefault(os.fsdecode(name.encode()), os.fsdecode(value.encode()))
     # The option's own variable keeps the advice from proposing it again.

@@ -1,6 +1,14 @@
-"""The settings in the files that `auto#file=` names."""
+"""The settings in the files that `--env-file` and `auto#file=` name."""
 
 from collections.abc import Mapping
+
+INCOMPLETE = "refers to a variable that is not set before it"
+
+
+class Incomplete(str):
+    """A value from a dotenv file that still has a `${NAME}` in it, because NAME is not set."""
+
+    __slots__ = ()
 
 
 class FileSettings:

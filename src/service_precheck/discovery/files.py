@@ -133,7 +133,7 @@ def _documents(
     from service_precheck.formats import dotenv
 
     try:
-        return [dotenv.read(text, environment, earlier).values]
+        return [dotenv.read(text, environment, earlier)]
     except InvalidText as error:
         if not _is_named_dotenv(path):
             error.correction += f"; {_SUFFIX_ADVICE}"

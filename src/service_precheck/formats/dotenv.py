@@ -5,7 +5,8 @@ quotes. Either could make a wrong password out of a right one.
 
 | outside single quotes | result |
 |---|---|
-| `${NAME}`, `$NAME` | the value; if NAME is not set, the text stays as it is |
+| `${NAME}` | the value; if NAME is not set, the text stays as it is |
+| `$NAME` | the same, but only if a file sets NAME, because it may be a part of a password |
 | `${NAME-text}` | the text, if NAME is not set |
 | `${NAME:-text}` | the text, if NAME is not set or is empty |
 | `\$` | a dollar sign |
@@ -19,6 +20,8 @@ from typing import NamedTuple
 
 from dotenv.parser import parse_stream
 
+from service_precheck.core.file_settings import Incomplete
+
 from .text import InvalidText, reject_nul
 
 # References to references can make a small file fill the memory.
@@ -31,13 +34,6 @@ _REFERENCE = re.compile(
 )
 
 
-class Dotenv(NamedTuple):
-    """The variables in a file, and the names of those that still have a `${NAME}` in them."""
-
-    values: dict[str, str]
-    incomplete: list[str]
-
-
 class _Assignment(NamedTuple):
     name: str
     value: str
@@ -45,23 +41,20 @@ class _Assignment(NamedTuple):
     is_literal: bool
 
 
-def read(text: str, environment: Mapping[str, str], earlier: Mapping[str, str]) -> Dotenv:
+def read(text: str, environment: Mapping[str, str], earlier: Mapping[str, str]) -> dict[str, str]:
     """Return the variables in a text. Raises InvalidText.
 
     A reference gets the value from the `environment`, or else from this file, or else from the
-    `earlier` files.
+    `earlier` files. A value with a missing `${NAME}` is `Incomplete`.
     """
     assignments = list(_assignments(text))
-    found = Dotenv({}, [])
+    values: dict[str, str] = {}
     # A reference may also come before a plain value.
     plain = {name: value for name, value, _, is_literal in assignments if is_literal}
-    expansion = _Expansion(ChainMap(dict(environment), found.values, plain, dict(earlier)))
+    expansion = _Expansion(environment, ChainMap(values, plain, dict(earlier)))
     for name, value, line, is_literal in assignments:
-        expansion.is_complete = True
-        found.values[name] = value if is_literal else expansion.expanded(value, line)
-        if not expansion.is_complete:
-            found.incomplete.append(name)
-    return found
+        values[name] = value if is_literal else expansion.value_of(value, line)
+    return values
 
 
 def _assignments(text: str) -> Iterator[_Assignment]:
@@ -70,7 +63,7 @@ def _assignments(text: str) -> Iterator[_Assignment]:
         # The source starts with the empty lines before the assignment.
         line += source.removesuffix(source.lstrip()).count("\n")
         if is_invalid or (name and not _NAME.fullmatch(name)):
-            advice = "write NAME=VALUE, close each quote, and start a comment with #"
+            advice = "write NAME=VALUE, NAME='VALUE' or # COMMENT"
             raise InvalidText("this is not a line of a dotenv file", line, advice)
         if name and value is not None:
             written = source.partition("=")[2]
@@ -82,28 +75,34 @@ def _assignments(text: str) -> Iterator[_Assignment]:
 
 
 class _Expansion:
-    """Replaces the references in one file. A missing `${NAME}` makes `is_complete` False."""
+    """Replaces the references in one file."""
 
-    def __init__(self, values: Mapping[str, str]) -> None:
-        self._values = values
+    def __init__(self, environment: Mapping[str, str], in_files: Mapping[str, str]) -> None:
+        self._environment = environment
+        self._in_files = in_files
         self._inserted = 0
-        self.is_complete = True
+        self._is_complete = True
 
-    def expanded(self, text: str, line: int) -> str:
+    def value_of(self, text: str, line: int) -> str:
+        self._is_complete = True
+        value = self._expanded(text, line)
+        return value if self._is_complete else Incomplete(value)
+
+    def _expanded(self, text: str, line: int) -> str:
         return _REFERENCE.sub(lambda reference: self._replacement(reference, line), text)
 
     def _replacement(self, reference: re.Match[str], line: int) -> str:
-        if reference[0] == "\\$":
+        name, operator = reference["name"] or reference["bare"], reference["operator"]
+        if name is None:
             return "$"
-        value, operator = (
-            self._values.get(reference["name"] or reference["bare"]),
-            reference["operator"],
-        )
+        if reference["bare"] and name not in self._in_files:
+            return reference[0]
+        value = self._environment.get(name, self._in_files.get(name))
         if (operator == "-" and value is None) or (operator == ":-" and not value):
-            return self.expanded(reference["text"], line)
+            return self._expanded(reference["text"], line)
+        if value is None or isinstance(value, Incomplete):
+            self._is_complete = False
         if value is None:
-            # Without braces, this is more likely a part of a password.
-            self.is_complete &= bool(reference["bare"])
             return reference[0]
         self._inserted += len(value)
         if self._inserted > MAX_INSERTED_LENGTH:

@@ -7,8 +7,9 @@ import re
 
 _PLACEHOLDERS = (
     r"`.*`",  # a shell's command, or quotes that only Node.js knows
-    r".*\$\{\w.*\}.*|\$\(.*\)|\$[A-Z][A-Z_]+",  # ${NAME}, $(NAME), $NAME
+    r".*\$\{\w.*\}.*|\$\(.*\)|\$[A-Z][A-Z_]+\d?",  # ${NAME}, $(NAME), $NAME
     r"<%.*%>|\{\{.*\}\}|%env\(.*\)%|\$[a-z_]+\{.*\}",  # templates, and Grafana's $__file{PATH}
+    r".*%\(\w+\)s.*|![A-Za-z][\w/:.-]* .*",  # configparser's %(NAME)s, and YAML's !secret NAME
     r"ENC[(\[].*[)\]]|\{cipher\}.*",  # encrypted by Jasypt, SOPS or Spring Cloud
     r"([a-z][a-z\d+.-]*:)+//.*",  # op://shop/db, sm://shop/db, file:///run/db
     r"file:/.*|(/[\w.-]+)*/secrets/.*",  # the path of a file

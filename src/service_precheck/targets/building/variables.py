@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, similar
-from service_precheck.core.file_settings import NO_FILES, FileSettings
+from service_precheck.core.file_settings import INCOMPLETE, NO_FILES, FileSettings, Incomplete
 from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
 from service_precheck.targets.option import is_usual_name
@@ -81,6 +81,8 @@ class Variables:
             # With an empty value, most targets would check something else.
             what = "a host or a URL" if variable.is_address else "a value"
             advice = f"set it to {what}, or remove it from the target"
+        elif isinstance(value, Incomplete):
+            reason, advice = INCOMPLETE, "set that variable, or write ${NAME:-} for an empty text"
         elif (variable.is_address or variable.place is Place.SETTING) and value != value.strip():
             # The application would get the value as it is, and fail after the gate has opened.
             reason = "starts or ends with white space or a line break"
@@ -95,7 +97,7 @@ class Variables:
 
     def _unset(self, variable: Variable) -> InvalidInput:
         name, prefix = variable.name, variable.written.partition("(")[0]
-        advice = "set it in the container's env, export it, or name its file with --env-file"
+        advice = "set it in the container's env, export it, or name its file with --env-file or auto#file="
         if near := [f"env({known})" for known in similar(name, self.values, "_")]:
             advice = f"did you mean {' or '.join(near)}?"
         # A secret or a query may contain `env(`, too. But it hardly has a name in capitals there.
@@ -115,6 +117,8 @@ class Variables:
             reason = "" if name in self.unknown else secret_problem(self.values.get(name, ""))
             if option.name != PASSWORD_ENV.name and self.is_only_in_file(name):
                 reason = "is not set, and this option does not read the files of auto"
+            if isinstance(self.values.get(name), Incomplete):
+                reason = INCOMPLETE
             if not reason:
                 continue
             problem = f"the environment variable {name} {reason}"

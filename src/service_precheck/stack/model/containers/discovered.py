@@ -42,7 +42,7 @@ def guessed_targets(
     loaded: dict[str, str] = {}
     for path in env_files:
         with suppress(InvalidText):
-            loaded |= dotenv.read(gate.files.get(path, ""), variables, loaded).values
+            loaded |= dotenv.read(gate.files.get(path, ""), variables, loaded)
     variables, files = loaded | variables, NO_FILES
     for path in auto[FILE]:
         with suppress(InvalidText):
