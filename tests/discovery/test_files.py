@@ -28,6 +28,8 @@ FILES = {
 }
 FILES |= {
     "json-without-suffix": FILES["appsettings.json"],
+    "a.yml.dist": FILES["a.yaml"],
+    "exported.conf": FILES[".env"],
     "ini-without-suffix": FILES["app.ini"],
     "dotenv-without-suffix": FILES[".env"],
 }
@@ -97,12 +99,35 @@ def test_passwords(path, written, password):
     assert target.password.reveal() == password
 
 
-@pytest.mark.parametrize("written", ["${MISSING}", "tu${MISSING}7", "'tu${A}7'", "`tulip7`"])
-def test_a_password_on_which_readers_disagree(written):
+def test_alembics_percent_signs():
+    """configparser's users write each of them twice."""
+    (target,) = found("a.ini", "[alembic]\nsqlalchemy.url = postgresql://app:a%%40b@db/shop")
+    assert target.password.reveal() == "a@b"
+
+
+@pytest.mark.parametrize(
+    ("path", "written"),
+    [
+        (".env", "${MISSING}"),
+        (".env", "tu${MISSING}7"),
+        (".env", "$MISSING2"),
+        (".env", "'tu${A}7'"),
+        (".env", "`tulip7`"),
+        ("a.ini", "%(secret)s"),
+        ("a.yaml", "!ENV SECRET"),
+    ],
+)
+def test_a_password_that_the_application_may_replace(path, written):
     """The gate sends none, and warns."""
-    (target,) = found(".env", START[".env"] + written)
+    (target,) = found(path, START[path] + written)
     assert not target.has_password()
     assert "placeholder" in doubt_in(target)
+
+
+def test_a_nul_in_a_path():
+    """A variable cannot have one, but JSON can."""
+    (target,) = found("a.json", r'{"redis": {"host": "kv", "password_file": "/a\u0000"}}')
+    assert "NUL" in doubt_in(target)
 
 
 def test_references():
@@ -167,6 +192,9 @@ UNUSABLE = [
     ("a.json", "[" * 5000, "nested too deeply", 0),
     ("a.toml", "a = " + "[" * 5000, "nested too deeply", 0),
     ("a.toml", "a." * 200 + "a = 1", "more than 100 parts", 0),
+    ("a.toml", "a = 0x" + "f" * 5000, "too many digits", 0),
+    ("a.properties", "a=" + "\\\n" * 1001, "more than 1,000 lines", 0),
+    ("a.yaml", "a: {{ hunter2 }}", "if it is a template", 1),
     ("a.yaml", ALIASES, "expand to too much text", 18),
     (".env", REFERENCES, "insert more than 1 MiB", 18),
     ("a.json", str([1] * (MAX_VALUES + 1)), "more than 20,000 values", 0),

@@ -10,6 +10,8 @@ ROWS = (
     "discovery.files.MAX_VALUES",
     "formats.dotenv.MAX_INSERTED_LENGTH",
     "formats.yaml.MAX_DEPTH",
+    "formats.toml.MAX_KEY_PARTS",
+    "formats.properties.MAX_CONTINUED_LINES",
     "formats.yaml.FREE_LENGTH formats.yaml.MAX_GROWTH",
     "cli.sources.MAX_FILE_BYTES",
     "reading.MAX_TARGETS",
@@ -19,6 +21,8 @@ ROWS = (
     "system.files.MAX_SECRET_BYTES",
     "kubernetes.kubeconfig_fields.MAX_FILE_BYTES",
     "discovery.servers.index.MAX_VALUE_LENGTH",
+    "discovery.settings.names.MAX_NAME_LENGTH",
+    "discovery.for_auto.MAX_SETTINGS",
     "discovery.servers.addresses.MAX_ALTERNATIVES",
     "discovery.servers.search.MAX_TARGETS",
     "discovery.tls_doubts.rules.MAX_COMPARED_SETTINGS",
@@ -35,7 +39,7 @@ def constant(path):
 def test_the_limits():
     """Each figure is that of its constant."""
     page = (Path(__file__).parents[2] / "docs/reference/files.md").read_text()
-    rows = page.partition("## Limits\n\n")[2].splitlines()[2:]
+    rows = page.partition("## Limits\n\n")[2].partition("\n\n")[0].splitlines()[2:]
     for row, paths in zip(rows, ROWS, strict=True):
         figures = re.findall(r"(\d[\d,]*)( [KM]iB)?", row.split("|")[2])
         written = [int(digits.replace(",", "")) * UNITS[unit] for digits, unit in figures]

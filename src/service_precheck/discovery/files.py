@@ -25,7 +25,7 @@ _BY_SUFFIX = {
     **dict.fromkeys(("yaml", "yml"), "yaml"),
     **dict.fromkeys(("json", "jsonc", "json5"), "json"),
     **dict.fromkeys(("ini", "cfg", "cnf", "conf"), "ini"),
-    **{suffix: suffix for suffix in ("toml", "properties")},
+    **{suffix: suffix for suffix in ("toml", "properties", "env")},
 }
 # Without one of these suffixes, the text shows its format. Any other text is a dotenv file.
 _BY_CONTENT = {"json": r'\A\s*(\{|\[\s*[{"]|/[/*])', "ini": r"(?:^|[\r\n])[ \t]*\[[\w .:-]+\]"}
@@ -75,7 +75,10 @@ def flattened(document: object) -> dict[str, str]:
 
     This leaves out empty values, because a variable with another name often fills them.
     """
-    values = list(islice(_values_in(document, ""), MAX_VALUES + 1))
+    try:
+        values = list(islice(_values_in(document, ""), MAX_VALUES + 1))
+    except ValueError:
+        raise InvalidText("a number has too many digits") from None
     _check_count(len(values))
     return dict(values)
 
@@ -105,15 +108,13 @@ def _documents(
     path: str, text: str, environment: Mapping[str, str], earlier: Mapping[str, str]
 ) -> Iterable[Mapping[str, str]]:
     """Return the settings in each document. This imports only the library for the file's format."""
-    match _format_of(path, text):
+    match _format_by_name(path) or _format_by_content(text):
         case "yaml":
             if missing := extras.missing("YAML", [extras.YAML._replace(purpose="")]):
                 raise InvalidText(missing.problem, 0, missing.remedy)
             from service_precheck.formats import yaml
 
-            # A password such as `yes` or `0123` must keep its spelling.
-            documents = yaml.Documents(text, lambda word: None if word in ("~", "null") else word)
-            return map(flattened, documents)
+            return map(flattened, yaml.Documents(text, _read_word, keeps_tags=True))
         case "json":
             from service_precheck.formats import jsonc
 
@@ -135,22 +136,24 @@ def _documents(
     try:
         return [dotenv.read(text, environment, earlier)]
     except InvalidText as error:
-        if not _is_named_dotenv(path):
+        if not _format_by_name(path):
             error.correction += f"; {_SUFFIX_ADVICE}"
         raise
 
 
-def _format_of(path: str, text: str) -> str:
-    if _is_named_dotenv(path):
-        return "dotenv"
-    by_content = (name for name, pattern in _BY_CONTENT.items() if re.search(pattern, text))
-    return _BY_SUFFIX.get(path.rpartition(".")[2].lower()) or next(by_content, "dotenv")
+def _read_word(word: str) -> str | None:
+    """Keep the spelling of a password such as `yes` or `0123`."""
+    return None if word in ("~", "null") else word
 
 
-def _is_named_dotenv(path: str) -> bool:
-    """Return True for `.env`, `shop.env` and `.env.local`, but not for `.env.json`."""
-    *parts, suffix = os.path.basename(path).lower().split(".")
-    return "env" in (*parts, suffix) and suffix not in _BY_SUFFIX
+def _format_by_name(path: str) -> str:
+    """Return the format for the last known suffix, as in `.env.local` or `a.yml.dist`, or ""."""
+    suffixes = reversed(os.path.basename(path).lower().split(".")[1:])
+    return next(filter(None, map(_BY_SUFFIX.get, suffixes)), "")
+
+
+def _format_by_content(text: str) -> str:
+    return next((name for name, pattern in _BY_CONTENT.items() if re.search(pattern, text)), "")
 
 
 def _joined(parent: str, key: str) -> str:

@@ -25,7 +25,9 @@ def read(text: str) -> Iterator[tuple[str, str, str]]:
     """
     parser = _Parser(allow_no_value=True, strict=False, default_section=_TOP * 2)
     # configparser would add an indented setting to the value above it.
-    lines = [line.strip() for line in re.split(r"\r\n?|\n", text)]
+    lines = [line.strip().removeprefix("export ") for line in re.split(r"\r\n?|\n", text)]
+    # Its time grows with the square of the spaces in a row.
+    lines = [re.sub(r"(\s{100})\s+", r"\1", line) for line in lines]
     try:
         parser.read_file([f"[{_TOP}]", *lines])
     except configparser.ParsingError as error:
@@ -40,4 +42,6 @@ def _value(written: str) -> str:
     """Return a value without its quotes or its comment. configparser knows no quotes."""
     if quoted := _QUOTED.fullmatch(written):
         return quoted["value"]
-    return re.split(r"(?:^|\s);|\s#", written, maxsplit=1)[0].rstrip()
+    value = re.split(r"(?:^|\s);|\s#", written, maxsplit=1)[0].rstrip()
+    # Python's applications write %% for %. In a URL, that can mean nothing else.
+    return value.replace("%%", "%") if "://" in value else value

@@ -6,6 +6,7 @@ import webencodings
 
 from service_precheck.core.errors import Masked, UsageError, invalid
 
+_CORRECT_IT = "correct the file; if it is a template, name the rendered file, or write the targets"
 _SAVE_AS_UTF_8 = "save the file as UTF-8"
 
 
@@ -20,7 +21,7 @@ class InvalidText(Exception):
     def in_file(self, path: Masked, option: str) -> UsageError:
         """Return the error for the file that an option names."""
         place = f"{option}, line {self.line}" if self.line else option
-        return invalid(str(self), self.correction or "correct the file", place, given=path)
+        return invalid(str(self), self.correction or _CORRECT_IT, place, given=path)
 
 
 def decoded(data: bytes, errors: str = "strict") -> str:
@@ -32,7 +33,7 @@ def decoded(data: bytes, errors: str = "strict") -> str:
         text: str = webencodings.decode(data, webencodings.UTF8, errors)[0]
     except UnicodeDecodeError as error:
         line = error.object.count(b"\n", 0, error.start) + 1
-        raise InvalidText("this is not valid UTF-8", line, _SAVE_AS_UTF_8) from None
+        raise InvalidText("this is not valid UTF-8 or UTF-16", line, _SAVE_AS_UTF_8) from None
     # After `cat a b`, the byte order mark of the second file starts a line.
     return re.sub("(?m)^\ufeff", "", text)
 

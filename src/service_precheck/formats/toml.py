@@ -6,13 +6,14 @@ import tomllib
 from .text import InvalidText
 
 # The memory that tomllib needs grows with the square of a key's depth.
-_DEEP_KEY = re.compile(r"(?:\.[\w-]++){100}")
+MAX_KEY_PARTS = 100
+_DEEP_KEY = re.compile(rf"(?:\.[\w-]++){{{MAX_KEY_PARTS}}}")
 
 
 def read(text: str) -> dict[str, object]:
     """Return the table in a text. Raises InvalidText, and RecursionError for a very deep value."""
     if _DEEP_KEY.search(text):
-        raise InvalidText("a key has more than 100 parts")
+        raise InvalidText(f"a key has more than {MAX_KEY_PARTS} parts")
     try:
         return tomllib.loads(text)
     except ValueError as error:

@@ -25,10 +25,14 @@ class Documents:
     """The values of the documents in a text. Iterate once; that raises InvalidText.
 
     `read_word` returns the value of a scalar without quotes, because programs differ in that.
+    With `keeps_tags`, `!secret db` is that whole text, and not only `db`.
     `lines` has the line of each mapping that has been built, by its `id`.
     """
 
-    def __init__(self, text: str, read_word: Callable[[str], object]) -> None:
+    def __init__(
+        self, text: str, read_word: Callable[[str], object], *, keeps_tags: bool = False
+    ) -> None:
+        self._keeps_tags = keeps_tags
         self._text = text
         self._read_word = read_word
         self._events = yaml.parse(_with_emojis(text), _LOADER)
@@ -71,6 +75,8 @@ class Documents:
     def _content(self, event: yaml.NodeEvent, depth: int) -> object:
         if isinstance(event, yaml.ScalarEvent):
             self._size += 1 + len(event.value)
+            if self._keeps_tags and re.match(r"!\w", event.tag or ""):
+                return f"{event.tag} {event.value}"
             is_plain = event.implicit[0] or str(event.tag).endswith((":int", ":bool"))
             return self._read_word(event.value) if is_plain else event.value
         self._grow(event, 1, depth)

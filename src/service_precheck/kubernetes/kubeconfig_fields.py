@@ -154,9 +154,10 @@ class Files:
 
 def _read(path: str) -> Json:
     try:
-        value, *_ = *Documents(read_whole(path, MAX_FILE_BYTES), _read_word), None
+        documents = list(Documents(read_whole(path, MAX_FILE_BYTES), _read_word))
     except InvalidText as error:
         raise blocked(Cause.LOCAL, f"{path} is not valid YAML (line {error.line})") from None
+    value = documents[0] if documents else None
     if value is None:
         return {}
     if not isinstance(value, dict):

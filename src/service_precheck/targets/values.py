@@ -116,6 +116,8 @@ def _link(text: str) -> str:
 
 def read_secret_path(text: str) -> str:
     """Return the path of a file with a secret. Reject what may be the secret or a header."""
+    if "\0" in text:
+        raise invalid("the path contains a NUL character", "remove it")
     first = text.partition("/")[0]
     words = re.sub("[-._~,)]", " ", first).split()
     if " " in first or any(map(_is_like_secret, words)):

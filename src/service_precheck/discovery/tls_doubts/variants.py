@@ -13,9 +13,12 @@ once more with each of them.
 
 import re
 from collections.abc import Iterator, Mapping
+from itertools import starmap
 
+from service_precheck.connections.demands import TLS_SCHEMES, is_about_security
 from service_precheck.discovery.servers.index import ServerIndex
 from service_precheck.discovery.settings.names import Meaning, key_named
+from service_precheck.discovery.settings.tls import is_about_tls
 from service_precheck.discovery.settings.values import Settings, letters_of, shown
 
 # JSON that has keys. Templates such as `{{ name }}` have a brace, too.
@@ -37,7 +40,21 @@ class Variant:
 
 
 def variants_in(settings: Settings) -> Iterator[Variant]:
-    """Yield the variants in the module's table."""
+    """Yield the variants in the module's table, except those that cannot concern security."""
+    for variant in _all_in(settings):
+        if not variant.is_readable or any(starmap(_may_matter, variant.values.items())):
+            yield variant
+
+
+def _may_matter(name: str, value: str) -> bool:
+    """Return False for a setting such as `log.level=info`. Judging a variant takes time."""
+    key = key_named(name)
+    is_plain = key.meaning in (Meaning.OTHER, Meaning.NAME) and re.fullmatch(r"[\w.-]*", value)
+    has_word = is_about_tls(key.words, value) or is_about_security(f"{name} {value}")
+    return not is_plain or has_word or value.lower() in TLS_SCHEMES
+
+
+def _all_in(settings: Settings) -> Iterator[Variant]:
     yield from _in_json(settings.values)
     for name, values in settings.files.variants.items():
         yield Variant(name, values)

@@ -94,8 +94,8 @@ STARTTLS = Option(
 SSLCERT = Option(
     "sslcert",
     PATH,
-    "a driver's sslcert: a client certificate, or without a key the server's authority; "
-    "unlike #cert=, the file may be missing",
+    "the file in a driver's sslcert, which may be missing; it is a client certificate if it has a "
+    "key, and otherwise the server's authority",
     "",
 )
 SSLKEY = Option("sslkey", PATH, "a file with the key for #sslcert= (PEM)", "")
