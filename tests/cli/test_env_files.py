@@ -81,7 +81,7 @@ def test_a_missing_name():
 
 
 @pytest.mark.parametrize("option", ["--env-file=.env", "auto#file=.env"])
-@pytest.mark.parametrize("target", ["redis://kv#password-env=PW", "redis://:env(PW)@kv"])
+@pytest.mark.parametrize("target", ["redis://[::1]:1#password-env=PW", "redis://:env(PW)@[::1]:1"])
 def test_a_missing_name_in_a_written_target(option, target):
     """The server must not get the reference as a password."""
     Path(".env").write_text("PW=${NOPE}")

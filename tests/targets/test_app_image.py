@@ -37,8 +37,8 @@ def image(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return folder
 
 
-def parse(form: str, path: Path | str) -> None:
-    parse_all([(form.replace("PATH", str(path)), "")])
+def parse(form: str, path: Path | str, *, reads_files: bool = True) -> None:
+    parse_all([(form.replace("PATH", str(path)), "")], reads_files=reads_files)
 
 
 def error_in(form: str, path: Path | str) -> InvalidInput:
@@ -66,14 +66,14 @@ def test_a_missing_file(image: Path, form: str) -> None:
 @pytest.mark.parametrize("form", FORMS[1:] + FILE_TARGETS)
 def test_other_files_may_arrive(image: Path, form: str) -> None:
     """A path that only starts like the mount is not in it."""
-    parse(form, f"{image}s/key")
+    parse(form, f"{image}s/key", reads_files=False)
 
 
 @pytest.mark.parametrize("form", FORMS + FILE_TARGETS)
 def test_links(image: Path, tmp_path: Path, form: str) -> None:
     """A relative link works. An absolute one would lead to the gate's own file."""
     (image / "relative").symlink_to("app")
-    parse(form, image / "relative/sql")
+    parse(form, image / "relative/sql", reads_files=False)
     (tmp_path / "sql").mkdir()
     (image / "absolute").symlink_to(tmp_path)
     error = error_in(form, image / "absolute/sql")

@@ -31,6 +31,8 @@ def load(
         except InvalidText as error:
             error.correction += "; for other formats, write auto#file=PATH"
             raise error.in_file(mask(path), OPTION) from None
+    # The option's own variable keeps the advice from proposing it again.
+    result = {**loaded, **environment, variable(ENV_FILE): paths[-1]}
     for name, value in loaded.items():
         if isinstance(value, Incomplete) and name not in environment:
             # The name of the missing variable may be a part of a password.
@@ -38,5 +40,4 @@ def load(
             print_error(f"{command_name()}: note: {note}\n")
         # The command gets UTF-8, even if the locale has another encoding.
         os.environ.setdefault(os.fsdecode(name.encode()), os.fsdecode(value.encode()))
-    # The option's own variable keeps the advice from proposing it again.
-    return {**loaded, **environment, variable(ENV_FILE): paths[-1]}
+    return result

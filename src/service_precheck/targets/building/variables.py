@@ -97,7 +97,7 @@ class Variables:
 
     def _unset(self, variable: Variable) -> InvalidInput:
         name, prefix = variable.name, variable.written.partition("(")[0]
-        advice = "set it in the container's env, export it, or name its file with --env-file or auto#file="
+        advice = "set it in the container's env, or name its file with --env-file or auto#file="
         if near := [f"env({known})" for known in similar(name, self.values, "_")]:
             advice = f"did you mean {' or '.join(near)}?"
         # A secret or a query may contain `env(`, too. But it hardly has a name in capitals there.
