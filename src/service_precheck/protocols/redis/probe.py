@@ -97,7 +97,7 @@ class _LastLogin:
 
 def _log_in(target: Target, client: Client) -> str:
     word, password = target.user, credentials.password(target)
-    may_be_other_server = target.more or target[SENTINEL] or target[KEY]
+    may_be_other_server = bool(target.more) or target.has(SENTINEL) or target.has(KEY)
     if target.inference and may_be_other_server and not wants_tls(target):
         # The check of a discovered target's protocol has reached only one server.
         with suppress(ServerError):
