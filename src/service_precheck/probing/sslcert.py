@@ -60,7 +60,7 @@ def following(target: Target, probe: Callable[[Target], Verdict]) -> Verdict:
 
 
 def _is_missing(path: str) -> bool:
-    """Return True if there is no such file. As in libpq, a lack of permission does not count."""
+    """Return True if the file does not exist. As in libpq, a lack of permission does not count."""
     try:
         os.stat(path)
     except OSError as error:

@@ -55,10 +55,10 @@ def _may_matter(name: str, value: str) -> bool:
 
 
 def _all_in(settings: Settings) -> Iterator[Variant]:
-    yield from _in_json(settings.values)
+    for name, value in settings.values.items():
+        yield from _in_json(name, value)
     for name, values in settings.files.variants.items():
-        yield Variant(name, values)
-        yield from _in_json(values)
+        yield from _with_inner(name, values)
     for name, value in settings.variables.items():
         others = settings.named([letters_of(name)])
         if others and settings.exact[others[0]] != value and not key_named(name).is_skipped:
@@ -78,13 +78,16 @@ def applied(variant: Variant, index: ServerIndex) -> Settings:
     return Settings(values)
 
 
-def _in_json(values: Mapping[str, str]) -> Iterator[Variant]:
-    for name, value in values.items():
-        if "{" in value and re.match(_JSON_START, value):
-            yield from _of_json(name, value)
+def _with_inner(name: str, values: Mapping[str, str]) -> Iterator[Variant]:
+    """Yield a variant, and the JSON in its values. A key may be a secret, so all share its name."""
+    yield Variant(name, values)
+    for value in values.values():
+        yield from _in_json(name, value)
 
 
-def _of_json(name: str, text: str) -> Iterator[Variant]:
+def _in_json(name: str, text: str) -> Iterator[Variant]:
+    if "{" not in text or not re.match(_JSON_START, text):
+        return
     from service_precheck.discovery.files import flattened  # noqa: PLC0415 few settings have JSON
     from service_precheck.formats import jsonc  # noqa: PLC0415
     from service_precheck.formats.text import InvalidText  # noqa: PLC0415
@@ -97,5 +100,4 @@ def _of_json(name: str, text: str) -> Iterator[Variant]:
             yield Variant(name, {}, is_readable=False)
         return
     # These keys are whole names. The other rules see them as parameters of their setting.
-    yield Variant(name, values)
-    yield from _in_json({f"{name}.{key}": value for key, value in values.items()})
+    yield from _with_inner(name, values)
