@@ -199,7 +199,6 @@ def asks_for_clear_text(authority):
         ("", {}, True, True),
         ("", {"PGSSLCERT": "/missing"}, False, False),
         ("", {"PGSSLCERT": "/missing"}, True, True),
-        ("?sslcert=/missing", {}, True, False),
         ("?sslmode=require", {}, False, True),
         ("?sslmode=prefer", {}, False, True),
         ("", {"PGSSLMODE": "require"}, False, True),
@@ -216,3 +215,23 @@ def test_clear_text_for_postgresql(
     verdict = ask_with(form, DATABASE_URL=url, **variables)
     assert has_password(server) == gets_password
     assert (verdict.ready and "sslmode=" in verdict.warning) == (not gets_password)
+
+
+@pytest.mark.parametrize("form", ["auto#login", "env(DATABASE_URL)"])
+@pytest.mark.parametrize(
+    ("query", "variables"),
+    [
+        ("?sslcert=/missing", {}),
+        ("?sslcert=/missing", {"PGSSLMINPROTOCOLVERSION": "TLSv1.3"}),
+        ("?sslcert=/missing&sslmode=require", {}),
+        ("?sslkey=/missing", {}),
+    ],
+)
+def test_a_file_that_only_the_application_has(form, query, variables, enter, authority):
+    """It may be the server's authority, or turn TLS on."""
+    server = enter(asks_for_clear_text(authority))
+    url = f"postgres://app:{PASSWORD}@{server.address}/shop{query}"
+    verdict = ask_with(form, DATABASE_URL=url, **variables)
+    assert verdict.ready
+    assert verdict.login_unchecked
+    assert not has_password(server)

@@ -35,6 +35,7 @@ DOUBTS = [
     (f"DB_READ_HOST=copy:5432 | {LOGIN}", "DB_URL=postgres://db/shop?sslmode=require"),
     (f"DB_READ_HOST=copy | {PG}", "DATABASE_URL=postgres://db/shop?sslmode=require"),
     (PG, "ConnectionStrings__Shop=Host=db;Username=app;SSL Mode=VerifyFull"),
+    (f"{PG} | DB_SSLMODE=require", "DATABASE_URL=postgres://db/shop?sslcert=/ca.pem"),
     (REDIS, "REDIS_TLS_URL=rediss://kv:6380"),
     (REDIS_URL, "SESSIONS=redis://kv?ssl=true"),
     # A setting with another prefix may demand TLS.

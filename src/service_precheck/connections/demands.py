@@ -103,7 +103,7 @@ class Demands(NamedTuple):
         return (
             (other_tls < Tls.ENCRYPTED or own_tls >= other_tls)
             and (other_tls < Tls.VERIFIED_CA or other.ca in ("", self.ca))
-            and (other.sslcert in ("", self.sslcert) or own_tls >= Tls.ENCRYPTED)
+            and (other.sslcert in ("", self.sslcert) or own_tls >= Tls.VERIFIED_CA)
             and (self.tls_1_3 or not other.tls_1_3)
             and (self.channel_binding or not other.channel_binding)
             and (other.key_retrieval or not self.key_retrieval)

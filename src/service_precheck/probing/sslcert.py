@@ -6,8 +6,8 @@
 | has a key, in it or in `sslkey` | It is the client's certificate. |
 | has no key | It is the server's authority, as in Prisma. |
 
-(*) If a discovered URL names it and no mode, the gate skips the login: for node-postgres, which may
-have the file, it means TLS.
+(*) If a discovered URL names it, the application may have the file. So the gate logs in only if
+the mode verifies the server, or makes TLS optional.
 
 Each attempt looks again, because the file may arrive late.
 """
@@ -45,11 +45,11 @@ def following(target: Target, probe: Callable[[Target], Verdict]) -> Verdict:
     if not path or target[STARTTLS] == "off":
         return probe(target)
     if _is_missing(path):
-        has_mode = wants_tls(target) or target.has(STARTTLS)
+        is_settled = target.has(STARTTLS) or (wants_tls(target) and not target[INSECURE])
         is_in_string = target.inference and target.inference.has_own_sslcert
-        if is_in_string and target.has_password() and not has_mode:
-            seen = f"{path} does not exist here, but the application may have it, and require TLS"
-            raise cannot_log_in(seen, "give the gate that file, or add sslmode= to the URL")
+        if is_in_string and target.has_password() and not is_settled:
+            seen = f"{path} does not exist here, but the application may use it to check the server"
+            raise cannot_log_in(seen, "give the gate that file, or add #ca=PATH")
         return probe(target)
     if target[SSLKEY] or b"PRIVATE KEY-----" in read_bytes(path, MAX_FILE_BYTES):
         if allows_requiring_tls(target):

@@ -37,6 +37,14 @@ def take_demands(
         demands = libpq.demands({**defaults, **environment}, own)
     if demands.sslcert and not demands.sslkey:
         demands = demands._replace(sslkey=_default_file(environment, "postgresql.key"))
+    if (
+        own.get("sslkey")
+        and not demands.sslcert
+        and demands.tls is Tls.UNSPECIFIED
+        and not is_socket
+    ):
+        # node-postgres turns TLS on for a key alone.
+        given.reject_demand("?sslkey= has no certificate", "add sslcert=PATH", Remedy.TLS_MODE)
     _reject_unsupported(given, demands.sslkey, libpq.unsupported(environment, own))
     if not follows_variables:
         return demands, []
