@@ -202,6 +202,8 @@ def asks_for_clear_text(authority):
         ("?sslmode=require", {}, False, True),
         ("?sslmode=prefer", {}, False, True),
         ("", {"PGSSLMODE": "require"}, False, True),
+        ("", {"PGSSLMODE": "prefer"}, False, True),
+        ("", {"DATABASE_SSL": "false"}, False, True),
     ],
 )
 def test_clear_text_for_postgresql(
@@ -234,4 +236,12 @@ def test_a_file_that_only_the_application_has(form, query, variables, enter, aut
     verdict = ask_with(form, DATABASE_URL=url, **variables)
     assert verdict.ready
     assert verdict.login_unchecked
+    assert not has_password(server)
+
+
+def test_a_client_certificate_is_not_a_mode(enter, authority):
+    """It turns TLS on, but does not make the server trusted."""
+    server, client = enter(asks_for_clear_text(authority)), authority.client("app")
+    url = f"postgres://app:{PASSWORD}@{server.address}?sslcert={client.chain}&sslkey={client.key}"
+    assert ask_with("auto#login", DATABASE_URL=url).login_unchecked
     assert not has_password(server)

@@ -315,6 +315,7 @@ def _logging_in(
             tls_settings=tuple(map(shown, found.sources.tls)),
             empty_password="" if names_password(written) else shown(found.sources.empty_password),
             user_may_be_password=_has_one_word(found) and not written.has(USER),
+            lacks_tls_mode=not (server.has_separate_mode or _has_tls_mode(found, written)),
             has_own_sslcert=found.demands.sslcert not in ("", variables.values.get("PGSSLCERT")),
         )
         try:
@@ -327,6 +328,12 @@ def _logging_in(
     if errors and not (nodes and is_one_enough):
         raise errors[0]
     return _any_of(nodes)
+
+
+def _has_tls_mode(connection: Connection, written: Target) -> bool:
+    return (
+        connection.demands.tls is not Tls.UNSPECIFIED or written.has(TLS) or written.has(INSECURE)
+    )
 
 
 def _has_one_word(connection: Connection) -> bool:

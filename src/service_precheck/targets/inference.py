@@ -42,6 +42,7 @@ class Inference(NamedTuple):
     tls_settings: the names of the separate settings for TLS.
     empty_password: the name of the setting for the password, if it is empty.
     user_may_be_password: True for `redis://WORD@cache`, even beside a separate password.
+    lacks_tls_mode: True if neither the settings nor the options choose how much TLS to require.
     has_own_sslcert: True if `#sslcert=` comes from the driver's string, and not from PGSSLCERT.
     """
 
@@ -53,4 +54,5 @@ class Inference(NamedTuple):
     tls_settings: tuple[str, ...] = ()
     empty_password: str = ""
     user_may_be_password: bool = False
+    lacks_tls_mode: bool = False
     has_own_sslcert: bool = False

@@ -51,6 +51,7 @@ class Server(NamedTuple):
     """The addresses in a setting, and the connections to them, of which one must work.
 
     own_mode: the mode of TLS that a string itself chooses, as `?sslmode=disable` does.
+    has_separate_mode: True if another setting names a mode, even one that demands nothing.
     tls_doubt: the reason from `tls_doubts/` why the server must get no password, or "".
     """
 
@@ -58,6 +59,7 @@ class Server(NamedTuple):
     addresses: list[Address]
     connections: list[Connection]
     own_mode: Tls = Tls.UNSPECIFIED
+    has_separate_mode: bool = False
     tls_doubt: str = ""
 
 
@@ -86,7 +88,9 @@ def server_in(index: ServerIndex, key: Key, environment: Mapping[str, str]) -> S
         own_mode = min(map(_own_mode, connections))
     connections = [_with_partners(index, key, connection) for connection in connections]
     connections = [with_tls(index.settings, key, connection) for connection in connections]
-    return Server(key.name, addresses, connections, own_mode)
+    separate = tls.settings_of(index.settings, key, is_string=not connections[0].is_inferred)
+    has_mode = bool(environment.get("PGSSLMODE")) or any(map(tls.names_mode, separate))
+    return Server(key.name, addresses, connections, own_mode, has_mode)
 
 
 def _own_mode(connection: Connection) -> Tls:

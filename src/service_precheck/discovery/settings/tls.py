@@ -203,6 +203,11 @@ def interpret(settings: Iterable[TlsSetting], own: Tls = Tls.UNSPECIFIED) -> Sep
     )
 
 
+def names_mode(setting: TlsSetting) -> bool:
+    """Return True for a mode, and for a switch that is off."""
+    return _read(setting).effect is _Effect.MODE
+
+
 def asks_to_verify(setting: TlsSetting) -> bool:
     """Return True for a strict check or mode, and for an authority, even in `ATTR_SSL_CA`."""
     is_mode = setting.value.lower().startswith("verify")

@@ -27,6 +27,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.migrations.needs import waits_for_migrations
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import amending
 from service_precheck.net.sql import check_row, expecting_migration
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import TlsSettings
@@ -61,6 +62,7 @@ ALPN = "postgresql"
 QUERY_SHARE = 0.8
 # Give up a kept connection at this age, in seconds, because another server may have taken over.
 MAX_KEPT_SECONDS = 60.0
+_TLS_FIRST_HINT = "sslnegotiation=direct and PGSSLNEGOTIATION need PostgreSQL 17 or later"
 NO_REPLY_HINT = (
     "the server may be frozen or overloaded, may wait for a lock, or may not be PostgreSQL; with a "
     "pooler such as pgbouncer, check the server behind it, and whether the pool is full or paused"
@@ -95,8 +97,9 @@ def _probe_with_tls(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
     """Probe in the target's mode of TLS. Verify the certificate if the login needs that."""
     with suppress(login.Unverified):
         return _probe_once(target, spec, attempt, spec.tls)
+    strict = target.without(security.INSECURE).with_option(security.STARTTLS, "require")
     try:
-        return _probe_once(target, spec, attempt, "require")
+        return _probe_once(strict, Spec(strict), attempt, "require")
     except NotReady as error:
         if error.verdict.cause not in TLS_CAUSES:
             raise
@@ -115,11 +118,11 @@ def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdi
         has_session = False
         try:
             if tls != "off":
-                _start_tls(target, spec, server, tls)
+                _start_tls(target, spec, server)
             has_session = True
             if not spec.user:
                 return _check_without_login(spec, server)
-            return _check(target, spec, server, attempt, tls)
+            return _check(target, spec, server, attempt)
         except NotReady as error:
             if error.verdict.cause != Cause.NO_REPLY or error.verdict.hint:
                 raise
@@ -129,14 +132,15 @@ def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdi
             raise silent from error
 
 
-def _start_tls(target: Target, spec: Spec, server: Client, tls: str) -> None:
+def _start_tls(target: Target, spec: Spec, server: Client) -> None:
     if target[TLS_FIRST] or server.offers_tls():
         settings = (
             connections.tls_settings(target, ALPN if target[TLS_FIRST] else "")
-            if tls == "require"
+            if spec.tls == "require"
             else TlsSettings(insecure=True, cert=target[security.CERT], key=target[security.KEY])
         )
-        server.start_tls(settings, target.host)
+        with amending(Cause.CLOSED_EARLY, when=target[TLS_FIRST], hint=_TLS_FIRST_HINT):
+            server.start_tls(settings, target.host)
         connections.require_tls_version(target, server.peer, server.tls)
     elif not spec.allows_plaintext:
         hint = "the target requires TLS, so set ssl=on in postgresql.conf"
@@ -168,7 +172,7 @@ def _check_without_login(spec: Spec, server: Client) -> Verdict:
     return requires_login(f"{server.peer} requires authentication by {name} ({security.NO_LOGIN})")
 
 
-def _check(target: Target, spec: Spec, server: Client, attempt: Attempt, tls: str) -> Verdict:
+def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verdict:
     """Log in, and run the checks that the target's options add."""
     server.start(
         user=spec.user,
@@ -178,8 +182,9 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt, tls: st
         **spec.session,
     )
     # If discovered settings name no mode, the application may verify the certificate in its code.
-    is_tls_enough = tls == "require" or not target.inference or target.has(security.STARTTLS)
-    is_private = bool(server.tls) and is_tls_enough
+    needs_proof = bool(target.inference and target.inference.lacks_tls_mode)
+    is_verified = spec.tls == "require" and not target[security.INSECURE]
+    is_private = bool(server.tls) and (is_verified or not needs_proof)
     login.log_in(server, target, private=is_private or spec.tls == "off")
     session = PostgresSession(server, spec, attempt.deadline)
     try:
