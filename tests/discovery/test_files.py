@@ -195,6 +195,7 @@ UNUSABLE = [
     ("a.toml", "a = 0x" + "f" * 5000, "too many digits", 0),
     ("a.properties", "a=" + "\\\n" * 1001, "more than 1,000 lines", 0),
     ("a.yaml", "a: {{ hunter2 }}", "if it is a template", 1),
+    ("a.conf", "db {\n  ssl = true\n}", "no blocks in braces", 0),
     ("a.yaml", ALIASES, "expand to too much text", 18),
     (".env", REFERENCES, "insert more than 1 MiB", 18),
     ("a.json", str([1] * (MAX_VALUES + 1)), "more than 20,000 values", 0),

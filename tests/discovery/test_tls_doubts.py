@@ -87,6 +87,15 @@ DOUBTS = [
     (REDIS_URL, "CACHE_SSL_VERIFY=false"),
     (REDIS, "SENTINEL_TLS=true"),
     (PG, 'DB_OPTIONS={"ssl":\n  {"mode": 1}}'),
+    (REDIS, "REDIS_CA_PEM=-----BEGIN CERTIFICATE-----"),
+    (REDIS, "REDIS_CA_BASE64=TUlJQg=="),
+    (PG, "DB_ROOT=LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0t | DB_SSL=false"),
+    # A name without a kind of server
+    (URL, "production.dialectOptions.ssl=true | production.dialect=postgres"),
+    (URL, 'TYPEORM_DRIVER_EXTRA={"ssl": true} | TYPEORM_CONNECTION=postgres'),
+    (URL, 'KNEX={"client": "pg", "connection": {"ssl": true}}'),
+    (MYSQL, "client.ssl-mode=VERIFY_IDENTITY"),
+    (MYSQL, "production.sslca=/ca.pem"),
     # A variant
     (SPRING, 'SPRING_APPLICATION_JSON={"spring": {"datasource": {"a": {"b": {"ssl": true}}}}}'),
     (SPRING, 'SPRING_APPLICATION_JSON={"spring.datasource.url": "jdbc:mysql://${H}?ssl=true"}'),
@@ -118,6 +127,9 @@ HARMLESS = [
     (URL, "SHOP_ENABLE_DATABASE_SSL=no | SHOP_VERIFY_DATABASE_SSL=yes | DISABLE_PG_SSL=true"),
     (PG, "DB_SSL=false | DB_SSL_CA=certs/ca.pem | DB_SSL_KEY=none"),
     (PG, "DB_INSECURE=true"),
+    (URL, "MAIL_OPTIONS={'use_tls': True} | LOG_FORMAT={\"a\": \"$ssl_protocol\", \"b\": $status}"),
+    (URL, "MAIL_DRIVER=smtp | MAIL_TLS=true | DRIVER=postgres | SMTP_TLS=true"),
+    (URL, "jobs.adapter=redis | jobs.ssl=true"),
     (PG, 'NODE_CONFIG={"db": {"ssl": false, "port": "${PORT}"}, "smtp": {"tls": true}}'),
     (PG, 'LOG_FORMAT={"time": %t, "status": %s} | GREETING={{ ssl }}'),
     (SPRING, 'SPRING_APPLICATION_JSON={"server": {"ssl": {"enabled": true}}}'),
@@ -165,6 +177,8 @@ def test_a_tls_option_keeps_the_other_demands(option):
     (target,) = logins(bound, first(bound, option))
     assert "#channel-binding" in str(target)
     assert "#require-auth=scram-sha-256" in str(target)
+    (target,) = logins(f"{PG} | DB_CHANNEL_BINDING=require", first(PG, option))
+    assert "#channel-binding" in str(target)
     assert not logins(f"{PG} | DB_OPTIONS=gssencmode=require", first(PG, option))
 
 
@@ -210,6 +224,23 @@ def test_the_rest_of_a_file(name, text, reason, tmp_path):
         (target,) = nodes("A=1", f"auto#login#file={tmp_path / name}", *others)
         assert target.has_password() == (not reason)
         assert reason in doubt_in(target)
+
+
+@pytest.mark.parametrize(
+    ("host", "logs_in"), [("db2", False), ("db.shop", True), ("localhost", True)]
+)
+def test_a_profile_with_another_host(host, logs_in, tmp_path):
+    """The password in the variable is probably for the profile that runs."""
+    path = tmp_path / "a.properties"
+    path.write_text(f"db.url=jdbc:postgresql://db/shop\n%prod.db.url=jdbc:postgresql://{host}/shop")
+    for others in ((), ("env(db.url)",)):
+        assert bool(logins(LOGIN, f"auto#login#file={path}", *others)) == logs_in
+
+
+def test_an_option_without_a_value(tmp_path):
+    """MySQL's files turn TLS on in this way."""
+    (tmp_path / "my.cnf").write_text("[mysql]\nssl-verify-server-cert\n")
+    assert not logins(MYSQL, f"auto#login#file={tmp_path}/my.cnf")
 
 
 def test_a_named_variable_follows_a_file(tmp_path):

@@ -35,7 +35,13 @@ def read(text: str) -> Iterator[tuple[str, str, str]]:
         raise InvalidText("this is not a line of an INI file", line, "write NAME = VALUE") from None
     for section in parser.sections():
         for name, written in parser.items(section):
-            yield section.strip(_TOP), name, _value(written or "")
+            if name.endswith("{"):
+                raise InvalidText(
+                    "an INI file has no blocks in braces", 0, "name the servers as targets"
+                )
+            # In MySQL's files, a name such as `ssl` alone turns that option on.
+            alone = "true" if "ssl" in name else ""
+            yield section.strip(_TOP), name, alone if written is None else _value(written)
 
 
 def _value(written: str) -> str:

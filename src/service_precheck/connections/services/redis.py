@@ -48,7 +48,8 @@ def read(parts: Parts, _environment: Mapping[str, str]) -> Connection:
         user=parts.user or user,
         password=parts.password or password,
         demands=_take_demands(given) if uses_tls else Demands(),
-        database=given.take("db", "dbindex", "database") or _database_in(found.database),
+        database=given.take("db", "dbindex")
+        or _database_in(given.take("database") or found.database),
         sentinel_user=given.take("sentinel_username"),
         sentinel_password=Password(given.take("sentinel_password")),
     )

@@ -82,6 +82,8 @@ _CONTENT_ENDING = (
     "((ssl|tls)?(root)?ca(certs?|certificate|bundle)?|(ssl|tls)(root|client)?(cert|certificate|key))"
     "(base64|b64|content|data|pem|string|value)?"
 )
+# How a certificate starts, as text and in base64
+_CERTIFICATE = ("-----BEGIN CERTIFICATE", "LS0tLS1CRUdJTiBDRVJUSUZJQ0FU")
 _FILES = (_Ending.CA, _Ending.CERT, _Ending.KEY)
 _MODES = {
     **dict.fromkeys(OFF, Tls.OFF),
@@ -234,12 +236,15 @@ def _read(setting: TlsSetting) -> _Reading:
         case _ if ending in _FILES and setting.value.startswith("/"):
             effect = _Effect.FILE
         case _:
-            effect = _Effect.UNKNOWN if may_demand(setting.ending, setting.value) else _Effect.NONE
+            is_demand = may_demand(setting.ending, setting.value) or _has_content(setting)
+            effect = _Effect.UNKNOWN if is_demand else _Effect.NONE
     return _Reading(setting, ending, effect)
 
 
 def _has_content(setting: TlsSetting) -> bool:
     """Return True for a certificate or a key itself, in any encoding, instead of its path."""
+    if setting.value.startswith(_CERTIFICATE):
+        return True
     is_for_file = re.fullmatch(_CONTENT_ENDING, setting.ending)
     is_path = re.fullmatch(r"[/.~$].*|.*\.\w{1,8}", setting.value)
     return bool(is_for_file and not is_path) and setting.value.lower() not in (*ON, *OFF)
@@ -326,7 +331,8 @@ def setting_for(name: str, ending: Sequence[str], value: str) -> TlsSetting | No
     if letters in _SCHEME_ENDINGS:
         is_on = value.lower().removesuffix("://") in TLS_SCHEMES
         return TlsSetting(name, "tls", "true") if is_on else None
-    return TlsSetting(name, letters, value) if is_about_tls(ending, value) else None
+    is_tls = is_about_tls(ending, value) or value.startswith(_CERTIFICATE)
+    return TlsSetting(name, letters, value) if is_tls else None
 
 
 def parameters_in(value: str) -> list[tuple[str, str]]:

@@ -40,10 +40,12 @@ def with_parameters(index: ServerIndex, key: Key, server: Server) -> Server:
     if is_string and not names_service(prefixes_of(key).shared):
         # Beside `SHOP_DSN`, most settings are about something else.
         return server
-    for partner, _ in tls.with_prefix(index.settings, key):
+    for partner, words in tls.with_prefix(index.settings, key):
         is_own = partner.name == key.name
         was_read_as_string = is_string if is_own else bool(index.readable(partner.name))
         value = index.settings.values[partner.name]
+        if words == ("channel", "binding"):
+            value = f"channel_binding={value}"
         if (
             partner.is_skipped
             or was_read_as_string

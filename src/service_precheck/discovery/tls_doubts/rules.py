@@ -23,6 +23,7 @@ application down. Only the user's own TLS option can end it; see `with_tls_doubt
 
 import re
 
+from service_precheck.connections.connection import Remedy, doubt
 from service_precheck.connections.demands import Tls
 from service_precheck.core.errors import UsageError
 from service_precheck.discovery.logins.connection import Server
@@ -58,6 +59,25 @@ def server_with_doubt(mentions: Mentions, key: Key, *, is_named: bool = False) -
     for variant in mentions.variants:
         if _may_demand_more(mentions, variant, key, server, is_named=is_named):
             return server._replace(tls_doubt=_may_demand(variant.name, key))
+    return _with_other_hosts(mentions, key, server)
+
+
+def _with_other_hosts(mentions: Mentions, key: Key, server: Server) -> Server:
+    """Return a server with a doubt if a variable's password may be for the host of a profile."""
+    variables, source = mentions.index.settings.variables, server.connections[0].sources.password
+    if key.name in variables or source not in variables:
+        return server
+    own = {first_label(address.host) for address in server.addresses}
+    for variant in mentions.variants:
+        hosts = variant.hosts_in(key.name)
+        if any(first_label(host) not in own and not is_loopback(host) for host in hosts):
+            problem = f"{variant.name} names another host, to which {shown(source)} could belong"
+            doubts = (doubt(problem, Remedy.PASSWORD),)
+            connections = [
+                found._replace(unsupported=found.unsupported + doubts)
+                for found in server.connections
+            ]
+            return server._replace(connections=connections)
     return server
 
 
@@ -67,9 +87,7 @@ def _may_demand_more(
     """Return True for case 4."""
     # Another profile may name another host, but would still send it the same password.
     addresses = variant.spellings_of(key.name)
-    if not variant.is_readable or any(
-        is_stricter(text, key, server.connections) for text in addresses
-    ):
+    if any(is_stricter(text, key, server.connections) for text in addresses):
         return True
     varied = mentions.with_variant(variant)
     try:

@@ -7,7 +7,8 @@ to `DATABASE_URL`. So this module asks only for which *kind* of server a setting
 |---|---|---|
 | a product | `MYSQL_ATTR_SSL_CA`, `PGSSL` | that product |
 | only a category | `DB_SSLMODE`, `BROKER_USE_SSL` | each product of that category |
-| only a database driver's parameter | `SSLMODE=require` | each database |
+| a driver beside it | `production.ssl` with `production.adapter=mysql2` | that product |
+| only a database driver's parameter | `SSLMODE=require`, `client.sslca` | each database |
 | none of these | `FORCE_SSL`, `SMTP_TLS` | no backing service |
 
 The words up to that kind are the setting's *subject*, and the rest is its ending. A parameter
@@ -25,8 +26,9 @@ from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.connections.demands import Tls
 from service_precheck.discovery.servers.index import ServerIndex
 from service_precheck.discovery.settings import tls
-from service_precheck.discovery.settings.names import Key, key_named
+from service_precheck.discovery.settings.names import DRIVER_ENDINGS, Key, key_named
 from service_precheck.discovery.settings.prefixes import Prefix
+from service_precheck.discovery.settings.values import Settings
 from service_precheck.discovery.settings.words import CATEGORIES, product_named, words_in
 
 from .own_options import is_tls_url
@@ -102,10 +104,11 @@ def _assignments_in(index: ServerIndex, key: Key) -> Iterator[_Assignment]:
             if name.startswith("-"):
                 yield _Assignment((), key_named(name).words, text)
         return
-    yield _Assignment((), key.words, value)
+    driver = _driver_beside(index.settings, key, parameters)
+    yield _Assignment(driver, key.words, value)
     # The value may be a URL that the gate cannot read.
     scheme = re.match(r"[\w+:-]{1,60}(?=://)", value)
-    context = (*key.words, *words_in(scheme[0] if scheme else ""))
+    context = (*driver, *key.words, *words_in(scheme[0] if scheme else ""))
     if is_tls_url(value, key) or value.lower() in ("ssl", "tls"):
         yield _Assignment(context, ("tls",), "true")
     for name, text in parameters:
@@ -113,6 +116,26 @@ def _assignments_in(index: ServerIndex, key: Key) -> Iterator[_Assignment]:
         if name.lower() == "socketfactory" and not text.startswith("com.google."):
             # Unlike Google's connectors, the application's own class may use TLS with the host.
             yield _Assignment(context, ("tls",), "true")
+
+
+def _driver_beside(settings: Settings, key: Key, parameters: list[tuple[str, str]]) -> Prefix:
+    """Return the product that a setting like `adapter` shows for a name without a kind, or none."""
+    words = (*key.words, *(word for name, _ in parameters for word in words_in(name)))
+    if not tls.is_about_tls(words) or any(map(_names_kind, key.words)):
+        return ()
+    # At the top of a file, all keys belong together. Variables such as `SMTP_TLS` do not.
+    shortest = 1 if key.name.isupper() else 0
+    for end in range(len(key.words) - 1, shortest - 1, -1):
+        start = "".join(key.words[:end])
+        for name in settings.named(start + ending for ending in DRIVER_ENDINGS):
+            if products := kinds_in(settings.values[name]):
+                return products[:1]
+    return ()
+
+
+def kinds_in(text: str) -> Prefix:
+    """Return the words in a text that name a product or a category of servers, each once."""
+    return tuple(dict.fromkeys(filter(_names_kind, words_in(text))))
 
 
 def _split(assignment: _Assignment) -> tuple[Prefix, Prefix]:
@@ -133,7 +156,10 @@ def _split(assignment: _Assignment) -> tuple[Prefix, Prefix]:
 def _is_mode_of_database(words: Prefix, value: str) -> bool:
     """Return True for `sslmode=require`, but not for `SMTP_SSL_MODE` or `SSL_MODE=letsencrypt`."""
     is_sslmode = "sslmode" in words or words == ("ssl", "mode")
-    return is_sslmode and value.lower().startswith(("require", "verify"))
+    is_strict_mode = re.fullmatch("(?i)verify[-_](ca|full|identity)", value)
+    has_authority = not {"sslca", "sslrootcert"}.isdisjoint(words)
+    is_required = is_sslmode and value.lower().startswith(("require", "verify"))
+    return bool(is_required or is_strict_mode or has_authority)
 
 
 def _parts_of(word: str) -> Prefix:

@@ -13,36 +13,45 @@ once more with each of them.
 
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from itertools import starmap
 
 from service_precheck.connections.demands import TLS_SCHEMES, is_about_security
+from service_precheck.discovery.servers.addresses import Skip, addresses_in
 from service_precheck.discovery.servers.index import ServerIndex
 from service_precheck.discovery.settings.names import Meaning, key_named
 from service_precheck.discovery.settings.tls import is_about_tls
 from service_precheck.discovery.settings.values import Settings, letters_of, shown
+
+from .stray_settings import kinds_in
 
 # JSON that has keys. Templates such as `{{ name }}` have a brace, too.
 _JSON_START = r"""[\s\[]*\{\s*(["']|\w+\s*:|/[/*])"""
 
 
 class Variant:
-    """Further settings, and their description. Without `is_readable`, they may demand anything."""
+    """Further settings, and their description."""
 
-    def __init__(self, name: str, values: Mapping[str, str], *, is_readable: bool = True) -> None:
+    def __init__(self, name: str, values: Mapping[str, str]) -> None:
         self.name = shown(name)
         self.values = values
-        self.is_readable = is_readable
 
     def spellings_of(self, name: str) -> list[str]:
         """Return the values with which the variant replaces a setting."""
         letters = letters_of(name)
         return [value for other, value in self.values.items() if letters_of(other) == letters]
 
+    def hosts_in(self, name: str) -> Iterator[str]:
+        """Yield the hosts with which the variant replaces those of a setting."""
+        for value in self.spellings_of(name):
+            with suppress(Skip):
+                yield from (address.host for address in addresses_in(value))
+
 
 def variants_in(settings: Settings) -> Iterator[Variant]:
     """Yield the variants in the module's table, except those that cannot concern security."""
     for variant in _all_in(settings):
-        if not variant.is_readable or any(starmap(_may_matter, variant.values.items())):
+        if any(starmap(_may_matter, variant.values.items())):
             yield variant
 
 
@@ -95,9 +104,9 @@ def _in_json(name: str, text: str) -> Iterator[Variant]:
     try:
         values = flattened(jsonc.read(text))
     except (InvalidText, RecursionError):
-        # Formats for logs look like JSON, too.
+        # A Python dict or a template may still demand TLS from each kind of server that it names.
         if re.search("(?i)ssl|tls", text):
-            yield Variant(name, {}, is_readable=False)
+            yield Variant(name, {f"{kind}.tls": "true" for kind in kinds_in(f"{name} {text}")})
         return
     # These keys are whole names. The other rules see them as parameters of their setting.
     yield from _with_inner(name, values)
