@@ -39,13 +39,14 @@ def read(text: str) -> Iterator[tuple[str, str, str]]:
                 raise InvalidText(
                     "an INI file has no blocks in braces", 0, "name the servers as targets"
                 )
-            # In MySQL's files, a name such as `ssl` alone turns that option on.
-            alone = "true" if "ssl" in name else ""
-            yield section.strip(_TOP), name, alone if written is None else _value(written)
+            yield section.strip(_TOP), name, _value(name, written)
 
 
-def _value(written: str) -> str:
+def _value(name: str, written: str | None) -> str:
     """Return a value without its quotes or its comment. configparser knows no quotes."""
+    if written is None:
+        # In MySQL's files, a name such as `ssl` alone turns that option on.
+        return "true" if "ssl" in name else ""
     if quoted := _QUOTED.fullmatch(written):
         return quoted["value"]
     value = re.split(r"(?:^|\s);|\s#", written, maxsplit=1)[0].rstrip()
