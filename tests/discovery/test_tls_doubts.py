@@ -90,6 +90,7 @@ DOUBTS = [
     (REDIS, "REDIS_CA_PEM=-----BEGIN CERTIFICATE-----"),
     (REDIS, "REDIS_CA_BASE64=TUlJQg=="),
     (PG, "DB_ROOT=LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0t | DB_SSL=false"),
+    (PG, "DB_OPTIONS=${EXTRA}"),
     # A name without a kind of server
     (URL, "production.dialectOptions.ssl=true | production.dialect=postgres"),
     (URL, 'TYPEORM_DRIVER_EXTRA={"ssl": true} | TYPEORM_CONNECTION=postgres'),
@@ -235,6 +236,13 @@ def test_a_profile_with_another_host(host, logs_in, tmp_path):
     path.write_text(f"db.url=jdbc:postgresql://db/shop\n%prod.db.url=jdbc:postgresql://{host}/shop")
     for others in ((), ("env(db.url)",)):
         assert bool(logins(LOGIN, f"auto#login#file={path}", *others)) == logs_in
+
+
+def test_json_with_another_host():
+    """It outranks the variable with the address, so the password may be for its host."""
+    json = 'CONFIG={"db.url": "postgres://db2/shop"}'
+    assert not logins(f"DB_URL=postgres://db/shop | {LOGIN} | {json}", "auto#login")
+    assert logins(f"DB_URL={SHOP} | {json}", "auto#login")
 
 
 def test_an_option_without_a_value(tmp_path):

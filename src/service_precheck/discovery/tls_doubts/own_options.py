@@ -25,6 +25,7 @@ from service_precheck.discovery.logins.connection import Server
 from service_precheck.discovery.servers.index import ServerIndex
 from service_precheck.discovery.settings import tls
 from service_precheck.discovery.settings.names import Key
+from service_precheck.discovery.settings.placeholders import is_placeholder
 from service_precheck.discovery.settings.prefixes import names_service, prefixes_of
 from service_precheck.discovery.settings.values import shown
 from service_precheck.discovery.settings.words import words_in
@@ -32,6 +33,8 @@ from service_precheck.discovery.settings.words import words_in
 # An unsupported setting with one of these remedies concerns only the account. Any other one may
 # hide a demand on the server.
 _OF_ACCOUNT = (Remedy.USER, Remedy.PASSWORD, Remedy.DATABASE, Remedy.PRIMARY)
+# A placeholder in a setting with one of these endings may stand for any parameter.
+_LISTS_PARAMETERS = ("options", "parameters", "params")
 
 
 def with_parameters(index: ServerIndex, key: Key, server: Server) -> Server:
@@ -46,11 +49,10 @@ def with_parameters(index: ServerIndex, key: Key, server: Server) -> Server:
         value = index.settings.values[partner.name]
         if words == ("channel", "binding"):
             value = f"channel_binding={value}"
-        if (
-            partner.is_skipped
-            or was_read_as_string
-            or not is_stricter(value, key, server.connections)
-        ):
+        if partner.is_skipped or was_read_as_string:
+            continue
+        is_hidden = partner.words[-1] in _LISTS_PARAMETERS and is_placeholder(value)
+        if not (is_hidden or is_stricter(value, key, server.connections)):
             continue
         problem = f"the gate cannot apply a security setting in {shown(partner.name)}"
         connections = [_beyond_tls(own, value, problem) for own in server.connections]

@@ -65,11 +65,13 @@ def server_with_doubt(mentions: Mentions, key: Key, *, is_named: bool = False) -
 def _with_other_hosts(mentions: Mentions, key: Key, server: Server) -> Server:
     """Return a server with a doubt if a variable's password may be for the host of a profile."""
     variables, source = mentions.index.settings.variables, server.connections[0].sources.password
-    if key.name in variables or source not in variables:
+    if source == key.name or source not in variables:
         return server
     own = {first_label(address.host) for address in server.addresses}
     for variant in mentions.variants:
-        hosts = variant.hosts_in(key.name)
+        # A variable outranks the profiles in a file, but not the JSON in another variable.
+        is_outranked = key.name in variables and variant.name not in variables
+        hosts = () if is_outranked else variant.hosts_in(key.name)
         if any(first_label(host) not in own and not is_loopback(host) for host in hosts):
             problem = f"{variant.name} names another host, to which {shown(source)} could belong"
             doubts = (doubt(problem, Remedy.PASSWORD),)
