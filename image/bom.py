@@ -25,6 +25,7 @@ LICENCES = {
     "Jinja2": "BSD-3-Clause",
     "pymssql": "LGPL-2.1-or-later",
     "python-dateutil": "Apache-2.0 AND BSD-3-Clause",
+    "webencodings": "BSD-3-Clause",
 }
 
 
