@@ -204,6 +204,7 @@ def asks_for_clear_text(authority):
         ("", {"PGSSLMODE": "require"}, False, True),
         ("", {"PGSSLMODE": "prefer"}, False, True),
         ("", {"DATABASE_SSL": "false"}, False, True),
+        ("", {"DATABASE_SSL": "false", "POSTGRES_SSLMODE": "verify-full"}, False, False),
     ],
 )
 def test_clear_text_for_postgresql(
@@ -225,6 +226,7 @@ def test_clear_text_for_postgresql(
     [
         ("?sslcert=/missing", {}),
         ("?sslcert=/missing", {"PGSSLMINPROTOCOLVERSION": "TLSv1.3"}),
+        ("?sslcert=/missing", {"PGSSLCERT": "/missing"}),
         ("?sslcert=/missing&sslmode=require", {}),
         ("?sslkey=/missing", {}),
     ],
@@ -244,4 +246,11 @@ def test_a_client_certificate_is_not_a_mode(enter, authority):
     server, client = enter(asks_for_clear_text(authority)), authority.client("app")
     url = f"postgres://app:{PASSWORD}@{server.address}?sslcert={client.chain}&sslkey={client.key}"
     assert ask_with("auto#login", DATABASE_URL=url).login_unchecked
+    assert not has_password(server)
+
+
+def test_jdbc_ignores_the_mode_of_libpq(enter, authority):
+    server = enter(asks_for_clear_text(authority))
+    url = f"jdbc:postgresql://{server.address}/shop?user=app&password={PASSWORD}"
+    assert ask_with("auto#login", DATABASE_URL=url, PGSSLMODE="prefer").login_unchecked
     assert not has_password(server)

@@ -251,7 +251,7 @@ def for_server(
             no_login = None
             if not any(map(has_login, server.connections)):
                 no_login = warnings.without_credentials(server, variables.values)
-            return _logging_in(server, alternatives, request, validate, no_login, variables)
+            return _logging_in(server, alternatives, request, validate, no_login)
         case CheckAnswer():
             no_login = warnings.without_credentials(server, variables.values)
             return only_answering(server, no_login, common)
@@ -298,7 +298,6 @@ def _logging_in(
     request: Request,
     validate: Validate,
     no_login: NoLogin | None,
-    variables: Variables,
 ) -> Node:
     """Return the targets for `LogIn`. `no_login` is set if the settings have no password."""
     possible = {connection.scheme for connection in server.connections}
@@ -316,7 +315,7 @@ def _logging_in(
             empty_password="" if names_password(written) else shown(found.sources.empty_password),
             user_may_be_password=_has_one_word(found) and not written.has(USER),
             lacks_tls_mode=not (server.has_separate_mode or _has_tls_mode(found, written)),
-            has_own_sslcert=found.demands.sslcert not in ("", variables.values.get("PGSSLCERT")),
+            has_own_sslcert=bool(found.demands.sslcert) and not found.demands.inherits_sslcert,
         )
         try:
             nodes.append(validate(_targets(connection, written, inference)))

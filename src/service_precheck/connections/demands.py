@@ -75,6 +75,7 @@ class Demands(NamedTuple):
     password_proof: True if the client accepts an untrusted certificate that the server proves
         with the password. Only for MariaDB.
     is_inherited: True if an environment variable has chosen `tls`, and not the string itself.
+    inherits_sslcert: the same for `sslcert`.
     """
 
     tls: Tls = Tls.UNSPECIFIED
@@ -91,6 +92,7 @@ class Demands(NamedTuple):
     key_retrieval: bool = True
     password_proof: bool = False
     is_inherited: bool = False
+    inherits_sslcert: bool = False
 
     def meets(self, other: "Demands") -> bool:
         """Return True if these demands protect a password at least as well as the other ones."""

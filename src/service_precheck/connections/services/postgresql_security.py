@@ -50,7 +50,10 @@ def take_demands(
         return demands, []
     names = ", ".join(filter(environment.get, libpq.VARIABLES.values()))
     note = f"for settings that the target omits, the gate follows {names}"
-    return demands._replace(is_inherited=without_variables.tls is Tls.UNSPECIFIED), [note]
+    return demands._replace(
+        is_inherited=without_variables.tls is Tls.UNSPECIFIED,
+        inherits_sslcert=bool(demands.sslcert) and not without_variables.sslcert,
+    ), [note]
 
 
 def _default_file(environment: Mapping[str, str], name: str) -> str:

@@ -89,7 +89,10 @@ def server_in(index: ServerIndex, key: Key, environment: Mapping[str, str]) -> S
     connections = [_with_partners(index, key, connection) for connection in connections]
     connections = [with_tls(index.settings, key, connection) for connection in connections]
     separate = tls.settings_of(index.settings, key, is_string=not connections[0].is_inferred)
-    has_mode = bool(environment.get("PGSSLMODE")) or any(map(tls.names_mode, separate))
+    follows_libpq = kind_of(value).format not in (Format.JDBC, Format.R2DBC, Format.DOTNET)
+    has_mode = bool(follows_libpq and environment.get("PGSSLMODE")) or any(
+        map(tls.names_mode, separate)
+    )
     return Server(key.name, addresses, connections, own_mode, has_mode)
 
 

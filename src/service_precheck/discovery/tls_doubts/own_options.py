@@ -51,13 +51,18 @@ def with_parameters(index: ServerIndex, key: Key, server: Server) -> Server:
             value = f"channel_binding={value}"
         if partner.is_skipped or was_read_as_string:
             continue
-        is_hidden = partner.words[-1] in _LISTS_PARAMETERS and is_placeholder(value)
+        is_hidden = partner.words[-1] in _LISTS_PARAMETERS and _hides_names(value)
         if not (is_hidden or is_stricter(value, key, server.connections)):
             continue
         problem = f"the gate cannot apply a security setting in {shown(partner.name)}"
         connections = [_beyond_tls(own, value, problem) for own in server.connections]
         server = server._replace(connections=connections, tls_doubt=server.tls_doubt or problem)
     return server
+
+
+def _hides_names(value: str) -> bool:
+    """Return True for `a=1&${MORE}`, but not for `search_path=${SCHEMA}`."""
+    return is_placeholder(re.sub(r"(?<=\w)=[^\s&;]*", "", value))
 
 
 def _beyond_tls(own: Connection, value: str, problem: str) -> Connection:

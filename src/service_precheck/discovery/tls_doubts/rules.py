@@ -87,6 +87,10 @@ def _may_demand_more(
     mentions: Mentions, variant: Variant, key: Key, server: Server, *, is_named: bool
 ) -> bool:
     """Return True for case 4."""
+    own = mentions.of_server(server)
+    unread = (TlsDemand(variant.name, (kind,), Tls.VERIFIED) for kind in variant.unread_kinds)
+    if any(_is_of_kind(demand, key, own) for demand in unread):
+        return True
     # Another profile may name another host, but would still send it the same password.
     addresses = variant.spellings_of(key.name)
     if any(is_stricter(text, key, server.connections) for text in addresses):
@@ -96,7 +100,6 @@ def _may_demand_more(
         other = _without_variants(varied, key, is_named=is_named)
     except (Skip, UsageError):
         return True
-    own = mentions.of_server(server)
     is_same = _security_of(other) == _security_of(server)
     changed = () if is_same else varied.of_server(other)
     return bool(other.tls_doubt) or any(_demands_more(mention, own) for mention in changed)
@@ -117,7 +120,12 @@ def _without_variants(mentions: Mentions, key: Key, *, is_named: bool) -> Server
         return server
     own = mentions.of_server(server)
     reason = _stricter_setting(mentions, key, own) or _unassigned_setting(mentions, key, own)
-    return server._replace(tls_doubt=reason)
+    # `DB_SSL=false` ends the doubt from `PG_SSL=true`, but does not also allow clear text.
+    is_disputed = server.has_separate_mode and any(
+        _is_of_kind(demand, key, own) for demand in mentions.tls_demands
+    )
+    has_mode = server.has_separate_mode and not is_disputed
+    return server._replace(tls_doubt=reason, has_separate_mode=has_mode)
 
 
 def _stricter_setting(mentions: Mentions, key: Key, own: list[Mention]) -> str:

@@ -36,11 +36,15 @@ from .own_options import is_tls_url
 # A word here only keeps passwords back. `dbc` is the end of R2DBC.
 _CATEGORIES = {
     **CATEGORIES,
-    **dict.fromkeys(("dbc", "odbc"), Category.DATABASE),
+    **dict.fromkeys(("dbc", "odbc", "sqlalchemy", "typeorm"), Category.DATABASE),
+    "caches": Category.CACHE,
     **dict.fromkeys(("celery", "queue"), Category.QUEUE),
 }
 # These belong to the ending even before the kind, as in `ENABLE_DATABASE_SSL`.
 _VERBS = ("disable", "enable", "force", "no", "require", "skip", "use", "verify")
+# After the prefix of a driver: SSL, USE_TLS or DIALECT_OPTIONS_SSL, but not COOKIE_SECURE.
+_FOR_DRIVER = f"({'|'.join(_VERBS)}|connection|dialect|driver|extra|options)*((ssl|tls).*)?"
+_OTHER_SERVERS = ("email", "imap", "ldap", "mail", "mailer", "smtp")
 
 
 class TlsDemand(NamedTuple):
@@ -104,11 +108,11 @@ def _assignments_in(index: ServerIndex, key: Key) -> Iterator[_Assignment]:
             if name.startswith("-"):
                 yield _Assignment((), key_named(name).words, text)
         return
-    driver = _driver_beside(index.settings, key, parameters)
-    yield _Assignment(driver, key.words, value)
+    words = _with_driver(index.settings, key, parameters)
+    yield _Assignment((), words, value)
     # The value may be a URL that the gate cannot read.
     scheme = re.match(r"[\w+:-]{1,60}(?=://)", value)
-    context = (*driver, *key.words, *words_in(scheme[0] if scheme else ""))
+    context = (*words, *words_in(scheme[0] if scheme else ""))
     if is_tls_url(value, key) or value.lower() in ("ssl", "tls"):
         yield _Assignment(context, ("tls",), "true")
     for name, text in parameters:
@@ -118,19 +122,21 @@ def _assignments_in(index: ServerIndex, key: Key) -> Iterator[_Assignment]:
             yield _Assignment(context, ("tls",), "true")
 
 
-def _driver_beside(settings: Settings, key: Key, parameters: list[tuple[str, str]]) -> Prefix:
-    """Return the product that a setting like `adapter` shows for a name without a kind, or none."""
+def _with_driver(settings: Settings, key: Key, parameters: list[tuple[str, str]]) -> Prefix:
+    """Return the words of a name. If it has no kind, add the product from a key like `adapter`."""
     words = (*key.words, *(word for name, _ in parameters for word in words_in(name)))
     if not tls.is_about_tls(words) or any(map(_names_kind, key.words)):
-        return ()
+        return key.words
     # At the top of a file, all keys belong together. Variables such as `SMTP_TLS` do not.
     shortest = 1 if key.name.isupper() else 0
     for end in range(len(key.words) - 1, shortest - 1, -1):
-        start = "".join(key.words[:end])
-        for name in settings.named(start + ending for ending in DRIVER_ENDINGS):
-            if products := kinds_in(settings.values[name]):
-                return products[:1]
-    return ()
+        start, rest = key.words[:end], key.words[end:]
+        drivers = settings.named("".join(start) + ending for ending in DRIVER_ENDINGS)
+        named = (word for name in drivers for word in words_in(settings.values[name]))
+        product = next(filter(_product, named), "")
+        if product and re.fullmatch(_FOR_DRIVER, "".join(rest)):
+            return (*start, product, *rest)
+    return key.words
 
 
 def kinds_in(text: str) -> Prefix:
@@ -159,7 +165,8 @@ def _is_mode_of_database(words: Prefix, value: str) -> bool:
     is_strict_mode = re.fullmatch("(?i)verify[-_](ca|full|identity)", value)
     has_authority = not {"sslca", "sslrootcert"}.isdisjoint(words)
     is_required = is_sslmode and value.lower().startswith(("require", "verify"))
-    return bool(is_required or is_strict_mode or has_authority)
+    is_for_other = not set(words).isdisjoint(_OTHER_SERVERS)
+    return bool(is_required or is_strict_mode or has_authority) and not is_for_other
 
 
 def _parts_of(word: str) -> Prefix:

@@ -20,6 +20,7 @@ from service_precheck.connections.demands import TLS_SCHEMES, is_about_security
 from service_precheck.discovery.servers.addresses import Skip, addresses_in
 from service_precheck.discovery.servers.index import ServerIndex
 from service_precheck.discovery.settings.names import Meaning, key_named
+from service_precheck.discovery.settings.prefixes import Prefix
 from service_precheck.discovery.settings.tls import is_about_tls
 from service_precheck.discovery.settings.values import Settings, letters_of, shown
 
@@ -30,11 +31,15 @@ _JSON_START = r"""[\s\[]*\{\s*(["']|\w+\s*:|/[/*])"""
 
 
 class Variant:
-    """Further settings, and their description."""
+    """Further settings, and their description.
 
-    def __init__(self, name: str, values: Mapping[str, str]) -> None:
+    `unread_kinds` has the kinds of server in a text that mentions TLS, but has no readable values.
+    """
+
+    def __init__(self, name: str, values: Mapping[str, str], unread_kinds: Prefix = ()) -> None:
         self.name = shown(name)
         self.values = values
+        self.unread_kinds = unread_kinds
 
     def spellings_of(self, name: str) -> list[str]:
         """Return the values with which the variant replaces a setting."""
@@ -51,7 +56,7 @@ class Variant:
 def variants_in(settings: Settings) -> Iterator[Variant]:
     """Yield the variants in the module's table, except those that cannot concern security."""
     for variant in _all_in(settings):
-        if any(starmap(_may_matter, variant.values.items())):
+        if variant.unread_kinds or any(starmap(_may_matter, variant.values.items())):
             yield variant
 
 
@@ -106,7 +111,7 @@ def _in_json(name: str, text: str) -> Iterator[Variant]:
     except (InvalidText, RecursionError):
         # A Python dict or a template may still demand TLS from each kind of server that it names.
         if re.search("(?i)ssl|tls", text):
-            yield Variant(name, {f"{kind}.tls": "true" for kind in kinds_in(f"{name} {text}")})
+            yield Variant(name, {}, kinds_in(f"{name} {text}"))
         return
     # These keys are whole names. The other rules see them as parameters of their setting.
     yield from _with_inner(name, values)
