@@ -103,6 +103,7 @@ DOUBTS = [
     (URL, 'KNEX={"client": "pg", "connection": {"ssl": true}}'),
     (MYSQL, "client.ssl-mode=VERIFY_IDENTITY"),
     (MYSQL, "production.sslca=/ca.pem"),
+    (URL, "MAIL_SSLMODE=verify-full"),
     # A variant
     (SPRING, 'SPRING_APPLICATION_JSON={"spring": {"datasource": {"a": {"b": {"ssl": true}}}}}'),
     (SPRING, 'SPRING_APPLICATION_JSON={"spring.datasource.url": "jdbc:mysql://${H}?ssl=true"}'),
@@ -141,6 +142,8 @@ HARMLESS = [
     (URL, "SESSION_DRIVER=database | SESSION_SECURE_COOKIE=true | SESSION_ENCRYPT=true"),
     (REDIS, "SESSION_DRIVER=redis | SESSION_SECURE_COOKIE=true | SESSION_ENCRYPT=true"),
     (REDIS, "EMAIL_BACKEND=djcelery_email.backends.CeleryEmailBackend | EMAIL_USE_TLS=True"),
+    (STRICT_URL, "SQLALCHEMY_OPTIONS={'echo': True, 'connect_args': {'sslmode': 'verify-full'}}"),
+    (REDIS_URL, "CACHES={'default': {'TIMEOUT': None, 'OPTIONS': {'ssl': False}}}"),
     (URL, "APP_DRIVER=postgres | APP_SMTP_TLS=true"),
     (URL, "SMTP_SSLCA=/ca.pem | LDAP_TLS_MODE=verify-full"),
     (PG, "DB_OPTIONS=-c search_path=${SCHEMA}"),

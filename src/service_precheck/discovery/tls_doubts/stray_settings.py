@@ -44,7 +44,7 @@ _CATEGORIES = {
 _VERBS = ("disable", "enable", "force", "no", "require", "skip", "use", "verify")
 # After the prefix of a driver: SSL, USE_TLS or DIALECT_OPTIONS_SSL, but not COOKIE_SECURE.
 _FOR_DRIVER = f"({'|'.join(_VERBS)}|connection|dialect|driver|extra|options)*((ssl|tls).*)?"
-_OTHER_SERVERS = ("email", "imap", "ldap", "mail", "mailer", "smtp")
+_OTHER_SERVERS = ("imap", "ldap", "smtp")
 
 
 class TlsDemand(NamedTuple):

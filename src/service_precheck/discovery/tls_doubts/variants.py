@@ -28,6 +28,7 @@ from .stray_settings import kinds_in
 
 # JSON that has keys. Templates such as `{{ name }}` have a brace, too.
 _JSON_START = r"""[\s\[]*\{\s*(["']|\w+\s*:|/[/*])"""
+_FROM_PYTHON = {"True": "true", "False": "false", "None": "null"}
 
 
 class Variant:
@@ -106,10 +107,12 @@ def _in_json(name: str, text: str) -> Iterator[Variant]:
     from service_precheck.formats import jsonc  # noqa: PLC0415
     from service_precheck.formats.text import InvalidText  # noqa: PLC0415
 
+    # These words are all that keeps most of Python's dicts from being JSON5.
+    as_json = re.sub(rf"\b({'|'.join(_FROM_PYTHON)})\b", lambda word: _FROM_PYTHON[word[0]], text)
     try:
-        values = flattened(jsonc.read(text))
+        values = flattened(jsonc.read(as_json))
     except (InvalidText, RecursionError):
-        # A Python dict or a template may still demand TLS from each kind of server that it names.
+        # A template may still demand TLS from each kind of server that it names.
         if re.search("(?i)ssl|tls", text):
             yield Variant(name, {}, kinds_in(f"{name} {text}"))
         return
