@@ -49,10 +49,13 @@ LIB = "precheck/lib"
 SITE_PACKAGES = f"{LIB}/python3/dist-packages"
 CERTIFICATES = "precheck/share/certs"
 
-# Patterns for the top-level modules of the standard library that are not in the image.
+# Patterns for the modules of the standard library that are not in the image.
 OMITTED_MODULES = (
     # tests and development tools
     *("test", "unittest", "doctest", "pdb", "pydoc*", "venv", "_*test*", "_xx*", "xx*"),
+    *("bdb", "cProfile", "profile", "pstats", "trace", "pickletools", "modulefinder", "pyclbr"),
+    # javaproperties imports only the other parts of `xml`
+    "xml/dom",
     # interactive use, graphics and sound
     *("curses", "_curses*", "readline", "turtle", "_pyrepl", "wave"),
     # databases and mailboxes
@@ -166,7 +169,8 @@ def _standard_library(archive: Archive, omitted_modules: tuple[str, ...]) -> Lay
             relative = path.relative_to(folder)
             top_level = relative.name if path.suffix == ".so" else relative.parts[0]
             module = top_level.partition(".")[0]
-            omitted = any(fnmatch.fnmatch(module, pattern) for pattern in omitted_modules)
+            names = (module, str(relative.parent))
+            omitted = any(fnmatch.filter(names, pattern) for pattern in omitted_modules)
             if not omitted and not path.is_symlink():
                 file = File(path.read_bytes(), package=package)
                 layer[f"{LIB}/python{PYTHON_VERSION}/{relative}"] = file

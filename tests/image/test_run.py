@@ -264,6 +264,25 @@ def test_every_subcommand_has_help(subcommand: str, start: Start) -> None:
 
 
 @pytest.mark.smoke
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        (".env", "DB_URL='postgres://db/shop'"),
+        ("a.ini", "[db]\nurl = postgres://db/shop"),
+        ("a.json", '{"db": {"url": "postgres://db/shop"}} // comment'),
+        ("a.properties", "db.url=postgres\\://db/shop"),
+    ],
+)
+def test_reads_files_of_settings(name, text, start, tmp_path):
+    """The readers' libraries and encodings are in the image."""
+    (tmp_path / name).write_text(text, "utf-16")
+    files = {f"/{name}": tmp_path / name}
+    with start("explain", f"auto#file=/{name}", entrypoint=["precheck"], files=files) as cli:
+        done = cli.wait()
+    assert (done.status, "postgresql://db" in done.stdout) == (0, True), done
+
+
+@pytest.mark.smoke
 def test_lint_reads_manifests(start: Start) -> None:
     """`precheck lint` works in the image, with its compiled libraries."""
     cycle = Path(__file__).parents[1] / "stack/stacks/two-wait-for-each-other"
