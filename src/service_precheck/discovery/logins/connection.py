@@ -90,9 +90,8 @@ def server_in(index: ServerIndex, key: Key, environment: Mapping[str, str]) -> S
     connections = [with_tls(index.settings, key, connection) for connection in connections]
     separate = tls.settings_of(index.settings, key, is_string=not connections[0].is_inferred)
     follows_libpq = kind_of(value).format not in (Format.JDBC, Format.R2DBC, Format.DOTNET)
-    has_mode = bool(follows_libpq and environment.get("PGSSLMODE")) or any(
-        map(tls.names_mode, separate)
-    )
+    has_libpq_mode = follows_libpq and bool(environment.get("PGSSLMODE"))
+    has_mode = has_libpq_mode or any(map(tls.names_mode, separate))
     return Server(key.name, addresses, connections, own_mode, has_mode)
 
 
