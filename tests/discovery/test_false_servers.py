@@ -250,6 +250,7 @@ def test_a_client_certificate_is_not_a_mode(enter, authority):
 
 
 def test_jdbc_ignores_the_mode_of_libpq(enter, authority):
+    """So PGSSLMODE does not allow clear text for its URL."""
     server = enter(asks_for_clear_text(authority))
     url = f"jdbc:postgresql://{server.address}/shop?user=app&password={PASSWORD}"
     assert ask_with("auto#login", DATABASE_URL=url, PGSSLMODE="prefer").login_unchecked

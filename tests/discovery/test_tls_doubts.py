@@ -135,6 +135,7 @@ HARMLESS = [
     (URL, "SHOP_ENABLE_DATABASE_SSL=no | SHOP_VERIFY_DATABASE_SSL=yes | DISABLE_PG_SSL=true"),
     (PG, "DB_SSL=false | DB_SSL_CA=certs/ca.pem | DB_SSL_KEY=none"),
     (PG, "DB_INSECURE=true"),
+    (PG, f"DB_{'_' * 300}=x"),
     (URL, "MAIL_OPTIONS={'use_tls': True} | LOG_FORMAT={\"a\": \"$ssl_protocol\", \"b\": $status}"),
     (URL, "MAIL_DRIVER=smtp | MAIL_TLS=true | DRIVER=postgres | SMTP_TLS=true"),
     (URL, "jobs.adapter=redis | jobs.ssl=true"),

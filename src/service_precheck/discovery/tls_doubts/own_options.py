@@ -51,7 +51,7 @@ def with_parameters(index: ServerIndex, key: Key, server: Server) -> Server:
             value = f"channel_binding={value}"
         if partner.is_skipped or was_read_as_string:
             continue
-        is_hidden = partner.words[-1] in _LISTS_PARAMETERS and _hides_names(value)
+        is_hidden = "".join(partner.words).endswith(_LISTS_PARAMETERS) and _hides_names(value)
         if not (is_hidden or is_stricter(value, key, server.connections)):
             continue
         problem = f"the gate cannot apply a security setting in {shown(partner.name)}"
