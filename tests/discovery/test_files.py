@@ -188,7 +188,7 @@ UNUSABLE = [
     ("a.properties", "a=1\nb=hünter2".encode("latin-1"), "save the file as UTF-8", 2),
     (".env", "B=hunter2".encode("utf-16-le"), "save the file as UTF-8", 1),
     ("a.ini", "B=hunter2".encode("utf-32"), "save the file as UTF-8", 1),
-    ("a.yaml", "a: " + "[" * 5000, "more than 200 levels", 1),
+    ("a.yaml", "a: " + "[" * 500, "more than 200 levels", 1),
     ("a.json", "[" * 5000, "nested too deeply", 0),
     ("a.toml", "a = " + "[" * 5000, "nested too deeply", 0),
     ("a.toml", "a." * 200 + "a = 1", "more than 100 parts", 0),
