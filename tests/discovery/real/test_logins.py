@@ -213,7 +213,9 @@ def test_redis(enter: Enter) -> None:
     with pytest.raises(redis.AuthenticationError):
         server.client("wrong").ping()
     server.stop()
-    assert cause(sentinels | {"REDIS_PASSWORD": PASSWORD}) is not None
+    # The cause changes when the sentinel notices the outage.
+    until(lambda: ask_with("auto#login", **sentinels).cause is Cause.NO_LEADER)
+    assert cause(sentinels | {"REDIS_PASSWORD": PASSWORD}) == "no-leader"
     assert not ask_with("env(REDIS_HOST)", REDIS_HOST=server.place).ready
 
 
