@@ -19,10 +19,23 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import TYPE_CHECKING
 
 from tools.cluster import cloudnative_pg, hadoop
 from tools.cluster import services as cluster_services
 from tools.servers import chroot, conda, debian, django_projects, golang, keycloak, maven, npm, wine
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+
+def together(*steps: Callable[[], None]) -> None:
+    """Run independent steps at once, because each mostly waits, or uses only one core."""
+    with ThreadPoolExecutor(len(steps)) as threads:
+        for running in [threads.submit(step) for step in steps]:
+            running.result()
 
 
 def base() -> None:
@@ -37,17 +50,23 @@ def python() -> None:
 
 def services() -> None:
     debian.install(debian.SERVICES)
+    roots = partial(chroot.install, chroot.SID, chroot.MARIADB_11)
+    together(_java_services, roots, _conda_services, django_projects.install)
+    golang.etcd()
+    golang.migrate()
+    golang.nats()
+
+
+def _java_services() -> None:
     maven.install("elasticsearch", "elasticsearch7", "elasticsearch8")
     maven.install("cassandra", "jdbc", "kafka", "opensearch", "opensearch-security", "zookeeper")
     maven.install("flyway", "liquibase", "mongodb-driver", "spring-boot")
     keycloak.install()
-    chroot.install(chroot.SID, chroot.MARIADB_11)
-    golang.etcd()
-    golang.migrate()
-    golang.nats()
+
+
+def _conda_services() -> None:
     conda.install(conda.SERVICES)
     npm.install()
-    django_projects.install()
 
 
 def cluster() -> None:
@@ -55,12 +74,11 @@ def cluster() -> None:
     golang.coredns()
     golang.etcd()
     golang.containerd()
-    conda.install(conda.BASE | conda.CLUSTER)
     golang.flux()
     golang.migrate()
     golang.miniflux()
-    cluster_services.install()
-    maven.install("hadoop")
+    programs = partial(conda.install, conda.BASE | conda.CLUSTER)
+    together(programs, cluster_services.install, partial(maven.install, "hadoop"))
     hadoop.install()
 
 
@@ -94,7 +112,8 @@ def image() -> None:
 def docker() -> None:
     debian.install(debian.DOCKER)
     conda.install(conda.BASE)
-    chroot.install(chroot.DOCKER, chroot.OLDER, chroot.NEWER, chroot.BUILDER)
+    roots = (chroot.DOCKER, chroot.OLDER, chroot.NEWER, chroot.BUILDER)
+    together(*(partial(chroot.install, root) for root in roots))
     golang.miniflux()
 
 
