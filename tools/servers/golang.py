@@ -51,8 +51,10 @@ FLUX_KINDS = tuple(
         "buckets.source.toolkit.fluxcd.io",
     )
 )
-# The compiler is faster without debugging information, and with fewer garbage collections.
-SETTINGS = {"CGO_ENABLED": "0", "GOFLAGS": "-mod=mod -gcflags=all=-dwarf=false", "GOGC": "400"}
+# The compiler is faster without debugging information, and with fewer garbage collections. With
+# equal flags, the builds share their compiled libraries.
+FLAGS = "-mod=mod -trimpath -gcflags=all=-dwarf=false"
+SETTINGS = {"CGO_ENABLED": "0", "GOFLAGS": FLAGS, "GOGC": "400"}
 # Some large servers mostly wait, so optimising them would only prolong the build.
 UNOPTIMISED = "-gcflags=all=-N -l -dwarf=false"
 
@@ -123,7 +125,7 @@ def _coredns(go: str, work: Path, name: str) -> None:
     Path(work, "main.go").write_text(
         f'package main\n\n{plugins}import "{module}/coremain"\n\nfunc main() {{ coremain.Run() }}\n'
     )
-    _run(go, work, "build", "-trimpath", "-ldflags", "-s -w", "-o", name)
+    _run(go, work, "build", "-ldflags", "-s -w", "-o", name)
 
 
 def _containerd(go: str, work: Path, name: str) -> None:
@@ -163,7 +165,7 @@ def _etcd(go: str, work: Path, name: str) -> None:
         f'//go:build wanted\n\npackage wanted\n\nimport _ "{module}"\n'
     )
     _run(go, work, "mod", "tidy")
-    _run(go, work, "build", "-trimpath", "-ldflags", "-s -w", "-o", name, module)
+    _run(go, work, "build", "-ldflags", "-s -w", "-o", name, module)
 
 
 def _kubernetes(go: str, work: Path, name: str) -> None:
@@ -177,7 +179,7 @@ def _kubernetes(go: str, work: Path, name: str) -> None:
     _run(go, work, "mod", "edit", *edits)
     version = {"gitVersion": KUBERNETES, "gitMajor": "1", "gitMinor": minor}
     flags = (f"-X k8s.io/component-base/version.{key}={value}" for key, value in version.items())
-    options = (UNOPTIMISED, "-trimpath", f"-ldflags=-s -w {' '.join(flags)}", "-o", name)
+    options = (UNOPTIMISED, f"-ldflags=-s -w {' '.join(flags)}", "-o", name)
     _run(go, work, "build", *options, f"{module}/cmd/{name.removeprefix('new-')}")
 
 
@@ -192,7 +194,7 @@ def _flux_controller(go: str, work: Path, name: str) -> None:
     # -e ignores missing modules that only the controllers' tests need.
     _run(go, work, "mod", "tidy", "-e")
     module = f"github.com/fluxcd/{name}"
-    _run(go, work, "build", UNOPTIMISED, "-trimpath", "-ldflags", "-s -w", "-o", name, module)
+    _run(go, work, "build", UNOPTIMISED, "-ldflags", "-s -w", "-o", name, module)
 
 
 def _require(go: str, work: Path, module: str, version: str) -> None:
