@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import subprocess
 import tempfile
@@ -159,7 +160,7 @@ def _jars(mvn: str | None, name: str, artifacts: tuple[str, ...]) -> None:
             "-DincludeScope=runtime",
             "-DoutputDirectory=made/libs",
         ]
-        subprocess.run([mvn, "-q", "-B", *words], cwd=work, stdin=subprocess.DEVNULL, check=True)
+        _run(mvn, work, words)
         Path(work, "made").rename(folder(name))
 
 
@@ -170,10 +171,18 @@ def _archive(mvn: str | None, name: str, artifact: str) -> None:
     cache().mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=cache()) as work:
         words = ["dependency:copy", f"-Dartifact={artifact}", f"-DoutputDirectory={work}"]
-        subprocess.run([mvn, "-q", "-B", *words], cwd=work, stdin=subprocess.DEVNULL, check=True)
+        _run(mvn, work, words)
         (packed,) = Path(work).glob("*.zip")
         with zipfile.ZipFile(packed) as archive:
             archive.extractall(Path(work, "made"))
         inside = list(Path(work, "made").iterdir())
         # Some archives have a single folder at the top, which contains all files.
         (inside[0] if len(inside) == 1 else Path(work, "made")).rename(folder(name))
+
+
+def _run(mvn: str, work: str, words: list[str]) -> None:
+    # In such a short run, Java's optimising compiler would use most of the CPU time.
+    options = f"-XX:TieredStopAtLevel=1 {os.environ.get('MAVEN_OPTS', '')}"
+    env = os.environ | {"MAVEN_OPTS": options}
+    command = [mvn, "-q", "-B", *words]
+    subprocess.run(command, cwd=work, env=env, stdin=subprocess.DEVNULL, check=True)
