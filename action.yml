@@ -6,7 +6,7 @@ branding:
 
 inputs:
   targets:
-    description: The targets to wait for, one per line.
+    description: The targets to wait for, one per line, such as auto.
   timeout:
     description: Fail if the targets are not ready after this time.
     default: 5m

@@ -70,7 +70,7 @@ TOGETHER: dict[str, Measure] = {
 }
 TITLES = {
     "cost": "CPU time and memory to check one ready target",
-    "first-steps": "auto and auto#login at PostgreSQL and Redis",
+    "first-steps": "auto at PostgreSQL and Redis",
     "tls-login": "CPU time and memory to log in over TLS",
     "limits": "Time to check a ready port under a CPU limit",
     "many": "A hundred and a thousand targets",

@@ -30,8 +30,8 @@ GATE = "service-precheck"
 # Debian's build of wait4x lacks some checkers, so it starts faster than the full build, which most
 # people use.
 WAIT4X, DEBIAN = "wait4x", "wait4x (Debian)"
-# The gate without passwords, and the two steps in the README.
-AUTO, AUTO_LOGIN, STRICT_GATE = "auto", "auto#login", "strict"
+# The gate with the target `auto`, without any target or option, and with its strictest target.
+AUTO, DEFAULT_GATE, STRICT_GATE = "auto", "default", "strict"
 STRICT_WAIT4X, USUAL = f"{WAIT4X}, strict", "usual command"
 NSLOOKUP, GETADDRINFO, WAIT_FOR_IT = "nslookup loop", "getaddrinfo loop", "wait-for-it"
 BLACKBOX, HEALTH_CHECK = "blackbox_exporter", "django-health-check"

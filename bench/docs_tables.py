@@ -19,9 +19,8 @@ from docgen.docs_tables import table
 
 from . import store
 from .competitors import (
-    AUTO,
-    AUTO_LOGIN,
     DEBIAN,
+    DEFAULT_GATE,
     GATE,
     HEALTH_CHECK,
     NSLOOKUP,
@@ -78,7 +77,11 @@ SERVER_LOAD = {
 }
 # Only the first try counts: later fixes came from the same stacks.
 EDGES = {"edges/first_try": "public stacks"}
-LATE_SERVERS = {"auto/miniflux/restarts": "Miniflux", "auto/airflow/restarts": "Airflow"}
+VERDICTS = {
+    "databases": "states of databases",
+    "further": "further states",
+    "nginx": "states of nginx",
+}
 
 
 class Samples:
@@ -161,35 +164,34 @@ def compared(labels: dict[str, str], competitors: Sequence[str], samples: Sample
 
 def summary(samples: Samples) -> str:
     """Return the wrong verdicts for the front page, and a sentence about the costs."""
-    programs = AUTO_LOGIN, STRICT_GATE, WAIT4X, STRICT_WAIT4X
+    programs = DEFAULT_GATE, STRICT_GATE, WAIT4X, STRICT_WAIT4X
     lines = []
-    for state, error in (("unusable", "accepted"), ("usable", "refused")):
-        rows = samples.below(f"verdicts/{state}/")
-        totals = (number(sum(row.figure(name) for row in rows)) for name in programs)
-        lines.append((f"{state} servers {error}, of {len(rows)}", *best_in_bold(totals)))
-    heads = AUTO_LOGIN, "strict target", WAIT4X, STRICT_WAIT4X
+    for group in ("databases", "further"):
+        rows = samples.below(f"verdicts/{group}/")
+        lines.append((f"{len(rows)} {VERDICTS[group]}", *wrong_totals(rows, programs)))
+    heads = "`precheck -- app`", "strict target", WAIT4X, STRICT_WAIT4X
 
-    def extra_seconds(key: str, ours: str) -> str:
+    def extra_seconds(key: str) -> str:
         row = samples.row(key)
-        return f"{round((row.figure(ours) - row.figure(WAIT4X)) / MILLI, 1):g} s"
+        return f"{round((row.figure(row.subject) - row.figure(WAIT4X)) / MILLI, 1):g} s"
 
     return (
         f"{table(('wrong verdicts', *heads), lines)}\n"
         "The gate is written in Python. Each start takes about "
-        f"{extra_seconds('steps-cpu/postgresql', AUTO_LOGIN)} longer than with wait4x, or "
-        f"{extra_seconds('limit/10', GATE)} under a CPU limit of `100m`.\n"
+        f"{extra_seconds('steps-cpu/postgresql')} longer than with wait4x, or "
+        f"{extra_seconds('limit/10')} under a CPU limit of `100m`.\n"
     )
 
 
 def first_steps(prefix: str, figure: str, samples: Samples) -> str:
-    """Return a figure of `auto`, `auto#login` and wait4x at each server."""
-    programs = AUTO, AUTO_LOGIN, WAIT4X
+    """Return a figure of the gate and wait4x at each server."""
+    rows = samples.labelled({f"{prefix}/postgresql": "PostgreSQL", f"{prefix}/redis": "Redis"})
+    _, first = rows[0]
     lines = []
-    for server, label in (("postgresql", "PostgreSQL"), ("redis", "Redis")):
-        row = samples.row(f"{prefix}/{server}")
-        figures = (f"{row.figure(name, figure):.0f}" for name in programs)
+    for label, row in rows:
+        figures = (f"{row.figure(name, figure):.0f}" for name in (row.subject, WAIT4X))
         lines.append((f"{label} ({row.unit})", *best_in_bold(figures)))
-    return table(("", *programs), lines)
+    return table(("", f"`{first.subject}`", WAIT4X), lines)
 
 
 def lateness(samples: Samples) -> str:
@@ -205,28 +207,40 @@ def lateness(samples: Samples) -> str:
 
 
 def late_user(samples: Samples) -> str:
-    """Return each program's mean delay and logins while it waits for its user."""
+    """Return each program's delay and refused logins while it waits for its user."""
     rows = samples.below("late-user/")
-    lines = (
-        (row.label, *best_in_bold(f"{row.figure(name, 'mean'):.1f}" for name in row.samples))
-        for row in rows
-    )
+    lines = []
+    for row in rows:
+        figures = {"mean": "mean", "longest": "max"} if row.unit == "s" else {"mean": "mean"}
+        for word, figure in figures.items():
+            cells = best_in_bold(f"{row.figure(name, figure):.1f}" for name in row.samples)
+            lines.append((f"{row.label}, {word}", *cells))
     return table(("", *(rows[0].samples if rows else ())), lines)
 
 
 def verdicts(samples: Samples) -> str:
-    """Return the totals of wrong verdicts, and each state in which a program is wrong."""
-    unusable, usable = samples.below("verdicts/unusable/"), samples.below("verdicts/usable/")
-    programs = list(dict.fromkeys(name for row in unusable for name in row.samples))
+    """Return the wrong verdicts in each group, and each state in which a program is wrong."""
+    programs = list(samples.below("verdicts/databases/")[0].samples)
     lines = []
-    for kind, rows in (("ready", unusable), ("not ready", usable)):
-        wrong = [[row.figure(name) for name in programs] for row in rows]
-        totals = (f"{sum(column):.0f}" for column in zip(*wrong, strict=True))
-        lines.append((f'*wrongly "{kind}", of {len(rows)}*', *best_in_bold(totals)))
-        for row, marks in zip(rows, wrong, strict=True):
-            if any(marks):
-                lines.append((row.title, *("wrong" if mark else "" for mark in marks)))
+    for group, title in VERDICTS.items():
+        rows = samples.below(f"verdicts/{group}/")
+        lines.append((f"*wrong in {len(rows)} {title}*", *wrong_totals(rows, programs)))
+        for kind, error in (("unusable", "accepts"), ("usable", "refuses")):
+            for row in samples.below(f"verdicts/{group}/{kind}/"):
+                if wrong := {name for name in row.samples if row.figure(name)}:
+                    lines.append(
+                        (row.title, *(error if name in wrong else "" for name in programs))
+                    )
     return table(("", *programs), lines)
+
+
+def wrong_totals(rows: Sequence[Row], programs: Sequence[str]) -> list[str]:
+    """Return each program's number of wrong verdicts, or "n/a" if it has no verdicts."""
+    totals = (
+        number(sum(row.figure(name) for row in rows)) if name in rows[0].samples else ""
+        for name in programs
+    )
+    return [cell or "n/a" for cell in best_in_bold(totals)]
 
 
 def published_port(samples: Samples) -> str:
@@ -341,15 +355,6 @@ def edges(samples: Samples) -> str:
     )
 
 
-def late_servers(samples: Samples) -> str:
-    """Return the restarts of applications that start before their servers."""
-    lines = (
-        (label, number(row.figure("none")), number(row.figure("auto")))
-        for label, row in samples.labelled(LATE_SERVERS)
-    )
-    return table(("restarts", "no gate", "`auto`"), lines)
-
-
 def operator(samples: Samples) -> str:
     """Return the restarts and the times of Miniflux in each story, with each way to wait."""
     lines = (
@@ -427,7 +432,6 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "healthy": healthy,
     "servers": servers,
     "edges": edges,
-    "auto": late_servers,
     "operator": operator,
     "new_node": new_node,
     "rotation": rotation,

@@ -1,10 +1,10 @@
-"""`auto` and `auto#login` at PostgreSQL and Redis: their CPU time, and their delay."""
+"""`auto` at PostgreSQL and Redis: its CPU time, and its delay."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from .competitors import AUTO, AUTO_LOGIN, GATE, WAIT4X, InstalledPrograms
+from .competitors import AUTO, GATE, WAIT4X, InstalledPrograms
 from .cost import measured
 from .launch import Launcher
 from .results import Row
@@ -14,7 +14,7 @@ VARIABLES = {"postgresql": "DATABASE_URL", "redis": "REDIS_URL"}
 
 
 def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
-    """Measure `auto`, `auto#login`, and wait4x with the same URL."""
+    """Measure `auto`, and wait4x with the same URL."""
     rounds = 2 if quick else 25
     for name, variable in VARIABLES.items():
         service = services()[name]
@@ -22,8 +22,8 @@ def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
             service.prepare(server)
             usual = service.words(installed, server.port)
             gate, url = usual[GATE]
-            commands = {AUTO: [gate, AUTO], AUTO_LOGIN: [gate, AUTO_LOGIN]}
-            env = {step: {variable: url} for step in commands}
+            commands = {AUTO: [gate, AUTO]}
+            env = {AUTO: {variable: url}}
             if WAIT4X in usual:
                 commands[WAIT4X] = usual[WAIT4X]
             cpu, _ = measured(launcher, commands, env, rounds)

@@ -1,13 +1,18 @@
-"""Measures how late programs exit if PostgreSQL runs, but their user is created 10 to 110 s later.
+"""Measures how late programs exit if a server runs, but their user is created 10 to 110 s later.
 
-Each program has a user of its own in each wait, so the server's log shows its number of logins.
+The gate retries quickly at PostgreSQL. MariaDB can lock an account, so the gate logs in no faster
+there than the kubelet restarts a container.
+
+Each program has a user of its own in each wait, so the server's log shows its refused logins.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
 
+from harness.protocols.mysql.mariadb import MariaDB
 from harness.protocols.postgresql.server import PostgreSQL
 from service_precheck.engine.schedule import MAX_LATE_USER_DELAY_SECONDS
 
@@ -18,60 +23,109 @@ from .results import Goal, Row
 from .services import PASSWORD
 from .slow_start import MAX_WAIT_SECONDS, STAGGER_SECONDS, Start, draw_waits
 
-# With the gate's pause, wait4x logs in as rarely as the gate does.
+# With this pause, wait4x logs in to PostgreSQL as rarely as the gate does.
 SAME_INTERVAL = f"--interval={MAX_LATE_USER_DELAY_SECONDS}s"
 SLOWER_WAIT4X = f"{WAIT4X} {SAME_INTERVAL}"
+PROGRAMS = GATE, WAIT4X, SLOWER_WAIT4X
+
+
+@dataclass(frozen=True)
+class Database:
+    """A running server.
+
+    checker: wait4x's name for its protocol.
+    address: returns the address that a program needs for a user.
+    create: creates users with one statement or transaction.
+    refusals: returns how often the server has refused a user.
+    """
+
+    title: str
+    checker: str
+    address: Callable[[str, str], str]
+    create: Callable[[Iterable[str]], object]
+    refusals: Callable[[str], int]
+    delay_goals: tuple[Goal, ...] = ()
 
 
 def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
-    """Let the gate and wait4x wait for their users at the same time."""
+    """Let the gate and wait4x wait for their users at both servers at the same time."""
     waits = draw_waits(2 if quick else 24, 1)
-    late: dict[str, list[float]] = {}
-    logins: dict[str, list[float]] = {}
-    with PostgreSQL("log_connections = on") as server, Launcher() as launcher:
-        starts = [_start(installed, server, number) for number in range(len(waits))]
+    with PostgreSQL() as postgresql, MariaDB() as mariadb, Launcher() as launcher:
+        starts = {
+            database: [_start(installed, database, number) for number in range(len(waits))]
+            for database in (_postgresql(postgresql), _mariadb(mariadb))
+        }
         steps: Steps = []
-        for number, start in enumerate(starts):
-            at = MAX_WAIT_SECONDS + number * STAGGER_SECONDS
-            steps += start.steps(at, waits[number], lambda: launcher)
+        for of_database in starts.values():
+            for number, start in enumerate(of_database):
+                at = MAX_WAIT_SECONDS + number * STAGGER_SECONDS
+                steps += start.steps(at, waits[number], lambda: launcher)
         run_steps(steps)
-        for number, start in enumerate(starts):
-            runs = {name: launcher.good(run) for name, _, run in start.runs}
-            for name in start.commands:
-                late.setdefault(name, []).append(runs[name].ended - start.ready_at)
-                logins.setdefault(name, []).append(_logins(server, _user(name, number)))
-    soon, fewer = Goal(3.0, figure="mean"), Goal(1.0, WAIT4X, figure="mean")
-    yield Row("late-user/delay", "time to exit after the user is created", "s", late, soon)
-    yield Row("late-user/logins", "logins in one wait", "logins", logins, fewer)
+        for database, of_database in starts.items():
+            yield from _rows(database, of_database)
+
+
+def _postgresql(server: PostgreSQL) -> Database:
+    def address(_program: str, user: str) -> str:
+        return f"postgres://{user}:{PASSWORD}@{server.address}/postgres?sslmode=disable"
+
+    def create(users: Iterable[str]) -> None:
+        server.sql(";".join(f"CREATE USER {user} PASSWORD '{PASSWORD}'" for user in users))
+
+    def refusals(user: str) -> int:
+        return server.log.count(f'password authentication failed for user "{user}"')
+
+    soon = Goal(3.0, figure="mean")
+    return Database("PostgreSQL", "postgresql", address, create, refusals, (soon,))
+
+
+def _mariadb(server: MariaDB) -> Database:
+    def address(program: str, user: str) -> str:
+        if program == GATE:
+            return f"mysql://{user}:{PASSWORD}@{server.place}"
+        return f"{user}:{PASSWORD}@tcp({server.place})/"
+
+    def create(users: Iterable[str]) -> None:
+        accounts = ", ".join(f"{user}@'%' IDENTIFIED BY '{PASSWORD}'" for user in users)
+        server.sql(f"CREATE USER {accounts}")
+
+    def refusals(user: str) -> int:
+        return server.log.count(f"Access denied for user '{user}'@")
+
+    return Database("MariaDB", "mysql", address, create, refusals)
 
 
 def _user(program: str, number: int) -> str:
     """Return the user of a program in one wait."""
-    return f"app_{(GATE, WAIT4X, SLOWER_WAIT4X).index(program)}_{number}"
+    return f"app_{PROGRAMS.index(program)}_{number}"
 
 
-def _start(installed: InstalledPrograms, server: PostgreSQL, number: int) -> Start:
-    """Return one wait of all programs. Its launch creates their users in one transaction."""
+def _start(installed: InstalledPrograms, database: Database, number: int) -> Start:
+    """Return one wait of all programs. Its launch creates their users."""
 
-    def url(program: str) -> str:
-        login = f"{_user(program, number)}:{PASSWORD}"
-        return f"postgres://{login}@{server.address}/postgres?sslmode=disable"
+    def address(program: str) -> str:
+        return database.address(program, _user(program, number))
 
-    programs = installed.of("postgresql", GATE, WAIT4X)
-    commands = {name: command(url(name)) for name, command in programs.items()}
+    programs = installed.of(database.checker, GATE, WAIT4X)
+    commands = {name: command(address(name)) for name, command in programs.items()}
     if WAIT4X in programs:
-        commands[SLOWER_WAIT4X] = [*programs[WAIT4X](url(SLOWER_WAIT4X)), SAME_INTERVAL]
+        commands[SLOWER_WAIT4X] = [*programs[WAIT4X](address(SLOWER_WAIT4X)), SAME_INTERVAL]
 
     def create_users() -> float:
-        users = (_user(name, number) for name in commands)
-        server.sql(";".join(f"CREATE USER {user} PASSWORD '{PASSWORD}'" for user in users))
+        database.create(_user(name, number) for name in commands)
         return time.monotonic()
 
     return Start(commands, create_users)
 
 
-def _logins(server: PostgreSQL, user: str) -> int:
-    """Return how often the server has refused or accepted a user."""
-    refused = server.log.count(f'password authentication failed for user "{user}"')
-    accepted = server.log.count(f"connection authorized: user={user} ")
-    return refused + accepted
+def _rows(database: Database, starts: list[Start]) -> Iterator[Row]:
+    """Wait for the programs to end, and yield the rows for their delays and refused logins."""
+    late: dict[str, list[float]] = {name: [] for name in starts[0].commands}
+    refused: dict[str, list[float]] = {name: [] for name in late}
+    for number, start in enumerate(starts):
+        for name, launcher, run in start.runs:
+            late[name].append(launcher.good(run).ended - start.ready_at)
+            refused[name].append(database.refusals(_user(name, number)))
+    key, fewer = f"late-user/{database.checker}", Goal(1.0, WAIT4X, figure="mean")
+    yield Row(f"{key}/delay", f"{database.title}: delay", "s", late, *database.delay_goals)
+    yield Row(f"{key}/refused", f"{database.title}: refused logins", "logins", refused, fewer)

@@ -20,7 +20,7 @@ from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
 LABELS = Path(__file__).with_name("login_labels.jsonl")
-FORMS = ("auto#login", "env({})")
+FORMS = ("auto", "env({})")
 
 
 def results(form: str) -> Iterator[tuple[str, str]]:

@@ -12,7 +12,8 @@ from .competitors import GATE, PORT, WAIT4X, WAIT_FOR_IT, InstalledPrograms
 from .launch import Failed, Launcher
 from .results import Goal, Row
 
-ADDRESS = "127.0.0.1:6379"
+# At the default port of Redis, the gate would check the protocol, too.
+ADDRESS = "127.0.0.1:16379"
 # All three programs exit with this status after their timeout.
 TIMED_OUT = 124
 LIMITS = {GATE: "--timeout=3s", WAIT4X: "--timeout=3s", WAIT_FOR_IT: "--timeout=3"}

@@ -328,12 +328,11 @@ def http_states() -> Iterator[State]:
             yield State(f"nginx: {title}", checks, is_usable=title == "healthy")
 
 
-SERVICES = (
+DATABASES = (
     postgresql_states,
     pooler_states,
     mariadb_states,
     mysql_states,
     mongodb_states,
     redis_states,
-    http_states,
 )

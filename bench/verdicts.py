@@ -1,14 +1,26 @@
-"""Wrong verdicts about the servers of `server_states`, for each step of the README."""
+"""Wrong verdicts about the servers of `server_states` and `further_states`.
+
+The gate runs as `precheck -- app`, and with its strictest target. The default has no timeout, and
+starts the application after one minute in some states. So it gets more time than the other
+programs, and the services run at the same time.
+"""
 
 from __future__ import annotations
 
+import contextlib
 import shlex
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Generator, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from enum import StrEnum
 
+from image.root import PYTHON
+from service_precheck.auto import one_minute
+from service_precheck.engine.state import ExitStatus
+
+from . import further_states, server_states
 from .competitors import (
-    AUTO,
-    AUTO_LOGIN,
+    DEFAULT_GATE,
     GATE,
     HTTP,
     STRICT_GATE,
@@ -18,56 +30,105 @@ from .competitors import (
     InstalledPrograms,
 )
 from .launch import Failed, Launcher
-from .results import Row
-from .server_states import HOST, SERVICES, Checks, State, http_states
+from .results import Goal, Row
+from .server_states import HOST, Checks, State
 
 PORT_CHECK = "nc -z"
-# A program that has not succeeded after this time reports "not ready".
-WAIT_SECONDS = 2
+UNIT = "wrong verdicts"
+# A program that has not succeeded after this time reports "not ready". It is wait4x's default.
+WAIT_SECONDS = 10
+# A client that must succeed gets more time, because the machine may be busy.
+USABLE_CLIENT_SECONDS = 60
+DEFAULT_GATE_SECONDS = one_minute.SECONDS + 10
 # The exit statuses of the gate and wait4x for "ready" and "not ready". Others mean an error here.
-STATUSES = dict.fromkeys((AUTO, AUTO_LOGIN, STRICT_GATE, WAIT4X, STRICT_WAIT4X), (0, 1, 124))
+STATUSES = dict.fromkeys((DEFAULT_GATE, STRICT_GATE, WAIT4X, STRICT_WAIT4X), (0, 1, 124))
 # The gate gets the application's URL in this variable.
 VARIABLE = "SERVER_URL"
+# The image has no `true`.
+APPLICATION = f"/{PYTHON}", "-c", "pass"
+
+
+class Group(StrEnum):
+    """States that have a total of their own. The keys in bench/results contain these values."""
+
+    DATABASES = "databases"
+    FURTHER = "further"
+    NGINX = "nginx"
+
+
+SERVICES = {
+    Group.DATABASES: server_states.DATABASES,
+    Group.FURTHER: further_states.SERVICES,
+    Group.NGINX: (server_states.http_states,),
+}
+GOALS = {Group.DATABASES: [Goal(3, subject=DEFAULT_GATE)]}
 
 
 def verdicts(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
-    """Yield a row for each state, with 1 for each program whose verdict is wrong."""
-    with Launcher() as launcher:
-        for states in (http_states,) if quick else SERVICES:
-            for state in states():
-                yield judged(state, installed, launcher)
+    """Yield a row for each state, with 1 for each program whose verdict is wrong, and totals."""
+    with ThreadPoolExecutor(sum(map(len, SERVICES.values()))) as pool:
+        jobs = {
+            group: [pool.submit(_rows, group, states, installed) for states in SERVICES[group]]
+            for group in ((Group.NGINX,) if quick else Group)
+        }
+    for group, of_group in jobs.items():
+        rows = [row for job in of_group for row in job.result()]
+        yield from rows
+        totals = {name: [sum(row.figure(name) for row in rows)] for name in rows[0].samples}
+        title = f"{group}: all {len(rows)} states"
+        yield Row(f"verdicts-total/{group}", title, UNIT, totals, *GOALS.get(group, ()))
 
 
-def judged(state: State, installed: InstalledPrograms, launcher: Launcher) -> Row:
+def _rows(
+    group: Group, states: Callable[[], Iterator[State]], installed: InstalledPrograms
+) -> list[Row]:
+    """Return the rows of one service. Its servers stop even if a state fails."""
+    running = states()
+    assert isinstance(running, Generator)
+    with contextlib.closing(running), Launcher() as launcher:
+        return [judged(group, state, installed, launcher) for state in running]
+
+
+def judged(group: Group, state: State, installed: InstalledPrograms, launcher: Launcher) -> Row:
     """Run one program after another. Raise `Failed` if the state is not as intended."""
     confirm(state)
     wrong = {}
     for name, words in commands(state.checks, installed).items():
         state.checks.reset()
-        run = launcher.ended(launcher.start(words, env={VARIABLE: state.checks.url}))
-        if run.status not in STATUSES.get(name, range(126)):
-            raise Failed(f"{state.title}: {name} ended with {run.status}: {launcher.tail()}")
-        wrong[name] = [float((run.status == 0) != state.is_usable)]
+        seconds = DEFAULT_GATE_SECONDS if name == DEFAULT_GATE else 2 * WAIT_SECONDS
+        status = exit_status(launcher, words, state.checks.url, seconds)
+        if group is Group.NGINX and name == DEFAULT_GATE and status == ExitStatus.INVALID_INPUT:
+            # The default does not look at HTTP services, so it has no verdict.
+            continue
+        if status not in (None, *STATUSES.get(name, range(126))):
+            raise Failed(f"{state.title}: {name} ended with {status}: {launcher.tail()}")
+        wrong[name] = [float((status == 0) != state.is_usable)]
     confirm(state)
     kind = "usable" if state.is_usable else "unusable"
-    return Row(f"verdicts/{kind}/{state.title}", state.title, "wrong verdicts", wrong)
+    return Row(f"verdicts/{group}/{kind}/{state.title}", state.title, UNIT, wrong)
+
+
+def exit_status(launcher: Launcher, words: list[str], url: str, seconds: float) -> int | None:
+    """Return the exit status of a program. If it still waits after `seconds`, stop it: None."""
+    run = launcher.started(launcher.start(words, env={VARIABLE: url}))
+    try:
+        return launcher.ended(run, seconds).status
+    except Failed:
+        launcher.stop(run)
+        return None
 
 
 def commands(checks: Checks, installed: InstalledPrograms) -> dict[str, list[str]]:
     """Return the command line of each program."""
-    arguments = {
-        AUTO: (GATE, AUTO),
-        AUTO_LOGIN: (GATE, AUTO_LOGIN),
-        STRICT_GATE: (GATE, f"env({VARIABLE}){checks.gate_options}"),
-        WAIT4X: (WAIT4X, checks.wait4x),
-        STRICT_WAIT4X: (WAIT4X, checks.wait4x + checks.wait4x_options),
-    }
+    timeout = f"--timeout={WAIT_SECONDS}s"
+    found = {}
     paths = {name: command("")[0] for name, command in installed.of(HTTP, GATE, WAIT4X).items()}
-    found = {
-        name: [paths[program], *text.split(), f"--timeout={WAIT_SECONDS}s"]
-        for name, (program, text) in arguments.items()
-        if program in paths
-    }
+    if gate := paths.get(GATE):
+        found[DEFAULT_GATE] = [gate.removesuffix(GATE) + "precheck", "--", *APPLICATION]
+        found[STRICT_GATE] = [gate, f"env({VARIABLE}){checks.gate_options}", timeout]
+    if wait4x := paths.get(WAIT4X):
+        found[WAIT4X] = [wait4x, *checks.wait4x.split(), timeout]
+        found[STRICT_WAIT4X] = [wait4x, *(checks.wait4x + checks.wait4x_options).split(), timeout]
     found[USUAL] = ["timeout", str(WAIT_SECONDS), *shlex.split(checks.usual)]
     found[PORT_CHECK] = ["nc", "-z", HOST, str(checks.port)]
     return found
@@ -75,7 +136,8 @@ def commands(checks: Checks, installed: InstalledPrograms) -> dict[str, list[str
 
 def confirm(state: State) -> None:
     """Raise `Failed` unless the service's own client confirms the state."""
-    words = ["timeout", str(WAIT_SECONDS), "sh", "-c", state.checks.client]
+    seconds = USABLE_CLIENT_SECONDS if state.is_usable else WAIT_SECONDS
+    words = ["timeout", str(seconds), "sh", "-c", state.checks.client]
     done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True)
     if (done.returncode == 0) != state.is_usable:
         raise Failed(f"{state.title}: the client ended with {done.returncode}: {done.stderr}")

@@ -4,7 +4,7 @@ groups:
   - name: service-precheck-gates
     rules:
       - alert: GateDelaysPod
-        # By default, auto gives up on a server after three minutes, and the pod starts without it.
+        # An early sign of an outage, or of a server that auto has guessed wrongly.
         expr: |
           max by (namespace, pod) (
             kube_pod_init_container_status_running{container=~"precheck.*"} == 1

@@ -52,7 +52,7 @@ VARIABLES = {"DATABASE_URL": "postgres://app:secret@db/shop", "REDIS_URL": "redi
 MY_APP = ("echo", "my-app has started")
 COMMAND = (
     f"$ export {' '.join(f'{name}={value}' for name, value in VARIABLES.items())}\r\n"
-    "$ precheck 'auto#login' -- my-app\r\n"
+    "$ precheck -- my-app\r\n"
 )
 
 # Output within this many seconds belongs to the same frame.
@@ -106,6 +106,8 @@ def stack() -> Iterator[tuple[tuple[NetworkNamespace, Etc], Steps]]:
         names.add("db", "A", DATABASE)
         names.add("cache", "A", CACHE)
         db.sql("CREATE DATABASE shop")
+        # The gate would hold at an empty database in which the user may create nothing.
+        db.sql("GRANT CREATE ON DATABASE shop TO PUBLIC")
         db.stop()
         cache.stop()
         # The server stays in recovery, and refuses logins, until its promotion.
@@ -140,7 +142,7 @@ def record(inside: tuple[NetworkNamespace, Etc], steps: Steps) -> Recording:
                 written.append((at, data))
 
     terminal = {"TERM": "xterm-256color", **VARIABLES}
-    words = ("auto#login", "--", *MY_APP)
+    words = ("--", *MY_APP)
     with Gate(
         *words, command=CLI, inside=inside, stdout=theirs, stderr=theirs, env=terminal
     ) as gate:

@@ -59,12 +59,12 @@ def single(text: str, variables: dict[str, str]) -> Target:
 
 
 def guessed(**variables: str) -> Target:
-    """Return the only target that `auto` finds in some variables."""
-    return single("auto", variables)
+    """Return the only anonymous target that `auto` finds in some variables."""
+    return single("auto#login=false", variables)
 
 
 def ask_with(text: str, **variables: str) -> Verdict:
-    """Return the verdict on `auto#login` or `env(NAME)`. Of alternatives, one must be ready."""
+    """Return the verdict on `auto` or `env(NAME)`. Of alternatives, one must be ready."""
     verdicts = []
     for target in leaves(built(text, variables)):
         attempt = Attempt(clock.monotonic() + target.attempt_seconds, Shared())
@@ -75,5 +75,5 @@ def ask_with(text: str, **variables: str) -> Verdict:
 
 
 def ask_auto(**variables: str) -> Verdict:
-    """Make one attempt on the only target that `auto` finds in some variables."""
-    return ask_with("auto", **variables)
+    """Make one attempt without credentials on the only server that `auto` finds."""
+    return ask_with("auto#login=false", **variables)

@@ -84,7 +84,7 @@ def test_auto_with_postgresql_and_redis(authority: Authority) -> None:
 def test_a_file(name, text, libraries, tmp_path):
     """A file of settings loads only the library for its own format."""
     (tmp_path / name).write_text(text)
-    modules = loaded(f"auto#file={tmp_path / name}")
+    modules = loaded(f"auto#optional#file={tmp_path / name}")
     assert modules & HEAVY_MODULES - {"hashlib"} == {"webencodings", *libraries}
 
 

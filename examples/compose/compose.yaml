@@ -11,7 +11,7 @@ services:
     command:
       - --ready-file=/dev/shm/ready
       - --timeout=2m
-      - "auto#login#required"
+      - "auto"
     environment: &settings
       DB_HOST: db
       DB_PORT: 5432

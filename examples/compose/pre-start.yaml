@@ -20,7 +20,7 @@ services:
     depends_on: [db]
     pre_start:
       - image: service-precheck
-        command: ["--timeout=2m", "auto#login#required"]
+        command: ["--timeout=2m", "auto"]
 secrets:
   db:
     # The gate runs as user 65532, which must be able to read this file.

@@ -4,7 +4,7 @@ kind: Pod
 metadata:
   name: annotated
   annotations:
-    service-precheck/wait-for: auto#login
+    service-precheck/wait-for: auto
 spec:
   containers:
     - name: app

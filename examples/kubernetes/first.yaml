@@ -8,7 +8,7 @@ spec:
     - name: precheck
       image: service-precheck
       imagePullPolicy: IfNotPresent
-      args: ["auto#login#required"]
+      args: ["auto"]
       env:
         # The same variables as in the application.
         - {name: DATABASE_URL, value: "mysql://app:app-secret@database/shop"}

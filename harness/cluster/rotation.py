@@ -30,15 +30,16 @@ def server(name: str, port: int, script: str) -> list[Object]:
 
 
 def start_postgres(namespace: Namespace) -> None:
-    """Start the server `postgres` with the user `app`."""
+    """Start the server `postgres` with the user `app`, who owns the database `shop`."""
     namespace.apply(*server("postgres", 5432, POSTGRES))
     namespace.wait_ready()
     namespace.kubectl(*PSQL, f"CREATE USER app PASSWORD '{PASSWORD}'")
+    namespace.kubectl(*PSQL, "CREATE DATABASE shop OWNER app")
 
 
 def secret(name: str, password: str) -> Object:
     """Return a Secret with the URL of the database."""
-    url = f"postgresql://app:{password}@postgres/postgres"
+    url = f"postgresql://app:{password}@postgres/shop"
     return new("Secret", name, stringData={"DATABASE_URL": url})
 
 

@@ -43,7 +43,7 @@ GATE_OPTIONS = (
     Option(
         "timeout",
         DURATION,
-        "give up after this long, also on the servers that auto finds (default: wait forever)",
+        "give up after this long (default: wait forever)",
     ),
     Option(
         "interval",
@@ -98,8 +98,8 @@ SUBCOMMANDS = {
 }
 # Subcommands that people expect, and what to do instead.
 MISSING_SUBCOMMANDS = {
-    "doctor": "write precheck check auto, or for a cluster precheck why",
-    "status": "write precheck check auto, or for a cluster precheck why",
+    "doctor": "write precheck check, or for a cluster precheck why",
+    "status": "write precheck check, or for a cluster precheck why",
 }
 # The subcommands that do not hold anything back.
 NON_BLOCKING_SUBCOMMANDS = SUBCOMMANDS.keys() - {"check", "wait"}
@@ -253,6 +253,12 @@ def read_arguments(
     return parsed
 
 
+def implies_auto(parsed: Arguments, *, has_targets_variable: bool) -> bool:
+    """Return True if nothing names a target, or a list of them. An empty list may be a mistake."""
+    lists = (parsed.options.get(name) for name in (FROM.name, "annotations", "allow-empty"))
+    return not (parsed.operands or has_targets_variable or any(lists))
+
+
 def opening_reason(annotation: str) -> str:
     """Return the reason in the annotation OPEN, or "" if its value leaves the gate closed."""
     reason = annotation.strip()
@@ -385,9 +391,7 @@ def _read_values(option: AnyOption, texts: Sequence[str], place: str, parsed: Ar
                     f"write --{option.name} {option.kind.shape}",
                 )
             elif option.name == "timeout" and text in ("0", "0s"):
-                advice = (
-                    "to wait forever, remove the option, and add #required to auto if you use it"
-                )
+                advice = "to wait forever, remove the option"
             problem = f"--{option.name}: {problem}"
             kind = ErrorKind.UNSET if "$(" in text else ErrorKind.OTHER
             parsed.errors.append(InvalidInput(problem, advice, place, given=shown, kind=kind))

@@ -79,15 +79,14 @@ def wait(
 ) -> Outcome:
     """Block until all targets are ready, and return the outcome.
 
-    `timeout` limits the wait, in seconds (default: none). It replaces the default timeouts of
-    `auto`. `interval` is the pause between two attempts, in seconds. With `keep_waiting`, the call
-    keeps waiting after a dependency has failed. If `#on-timeout=start` has skipped a target, the
-    call logs a warning, and lists the target in `outcome.started_without`.
+    `timeout` limits the wait, in seconds (default: none). `interval` is the pause between two
+    attempts, in seconds. With `keep_waiting`, the call keeps waiting after a dependency has failed.
+    If it skips a target, it logs a warning, and lists the target in `outcome.started_without`.
 
     Raises `UsageError` for invalid arguments, `WaitTimeout` when time runs out, and
     `DependencyFailed` when a dependency has failed.
     """
-    root = parsed(targets, allows_skipping=True, has_timeout=timeout is not None)
+    root = parsed(targets, allows_skipping=True)
     return wait_for(root, _settings(timeout, interval, keep_waiting))
 
 
@@ -102,8 +101,8 @@ def check(*targets: str) -> Outcome:
 
     This function raises no exception if a target is not ready. Read `outcome.ready` and
     `outcome.states` instead. The options `#successes=` and `#on-timeout=` have no effect here.
-    If there is nothing to check, because `auto` finds no server, the outcome is not ready.
-    Raises `UsageError` for invalid arguments.
+    If `auto` leaves nothing to check, as with SQLite, the outcome is not ready. Raises `UsageError`
+    for invalid arguments, and if no setting names a server for `auto`.
     """
     return check_all(parsed(targets))
 
@@ -136,7 +135,7 @@ async def wait_async(
     import asyncio  # noqa: PLC0415 it is large, and only this function needs it
 
     workers = Workers()
-    root = parsed(targets, allows_skipping=True, has_timeout=timeout is not None)
+    root = parsed(targets, allows_skipping=True)
     gate = Gate(root, _settings(timeout, interval, keep_waiting), _Silent(), workers=workers)
     outcome: Future[Outcome] = Future()
 
@@ -207,15 +206,13 @@ def parsed(
     *,
     allows_skipping: bool = False,
     is_monitor: bool = False,
-    has_timeout: bool = False,
 ) -> Group:
     """Return the group of all targets, and log their notes. Raises UsageError.
 
     For the monitor, the targets that `auto` finds are optional, unless it has `#required`.
-    `has_timeout` is as in `expanded`.
     """
     if not targets:
-        raise invalid("no target was given", 'write wait("db:5432", ...)')
+        raise invalid("no target was given", 'write wait("auto"), or name other targets')
     texts = []
     for place, target in enumerate(targets, 1):
         if not isinstance(target, str):
@@ -228,7 +225,7 @@ def parsed(
             raise TypeError(f"a target must be a str, not {type(target).__name__}; {advice}")
         texts.append((target, f"target {place}"))
     root = parse_all(texts, os.environ, allows_skipping=allows_skipping)
-    root = expanded(root, os.environ, optional=is_monitor, has_timeout=has_timeout)
+    root = expanded(root, os.environ, is_monitor=is_monitor)
     log_notes(root)
     return root
 

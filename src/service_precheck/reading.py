@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 
+from service_precheck.auto.ports import with_protocols
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
 from service_precheck.core.file_settings import NO_FILES, FileSettings
 from service_precheck.system.environment import HAS_UNIX_SOCKETS
@@ -117,24 +118,17 @@ def _read_files(texts: list[str], builder: Builder) -> FileSettings:
     return read_files(merged(nodes)[FILE], builder.variables.environment)
 
 
-def expanded(
-    root: Group,
-    environment: Mapping[str, str],
-    *,
-    optional: bool = False,
-    has_timeout: bool = False,
-) -> Group:
-    """Return the targets with the discovered ones in place of `auto`.
+def expanded(root: Group, environment: Mapping[str, str], *, is_monitor: bool = False) -> Group:
+    """Return the targets as the engine probes them.
 
-    With `has_timeout`, the caller limits the whole wait, and wants it to fail at that time. So the
-    discovered targets do not get their default timeouts, after which the gate would open.
-    Raises UsageError if `auto#required` finds no server.
+    The discovered ones replace `auto`, and `HOST:PORT` gets the protocol of its port. Raises
+    UsageError if `auto` finds no server, or a broken address.
     """
-    if not root.has_auto:
-        return root
-    from service_precheck.auto.expand import expand  # noqa: PLC0415 only auto needs it
+    if root.has_auto:
+        from service_precheck.auto.expand import expand  # noqa: PLC0415 only auto needs it
 
-    return expand(root, environment, optional=optional, has_timeout=has_timeout)
+        root = expand(root, environment, is_monitor=is_monitor)
+    return root.replace(members=tuple(map(with_protocols, root.members)))
 
 
 def builder_for(variables: Variables, *, probed: bool, allows_skipping: bool = False) -> Builder:
@@ -171,7 +165,7 @@ def _reject_switch(text: str) -> None:
         advice = f"remove it or all other lines; for a host with this name, write dns://{text}"
         raise invalid(problem, advice)
     if text.lower() in _SWITCH_WORDS:
-        advice = "write auto#login to wait for the application's servers, or off to wait for none"
+        advice = "write auto to wait for the application's servers, or off to wait for none"
         if text.isalpha():
             advice += f"; for a host with this name, write dns://{text}"
         raise invalid("the annotation takes targets, and this word is not one", advice)

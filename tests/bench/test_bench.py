@@ -20,7 +20,7 @@ from bench.many import opening_times
 from bench.monitor import Program
 from bench.results import Goal, Row, as_json, from_json, table
 from bench.server_states import http_states
-from bench.verdicts import PORT_CHECK, judged
+from bench.verdicts import PORT_CHECK, Group, exit_status, judged
 from harness.netns import Etc
 from harness.process import need, need_root
 
@@ -243,11 +243,19 @@ def test_verdicts_are_compared_with_the_real_state() -> None:
     wrong = []
     with InstalledPrograms([]) as installed, Launcher() as launcher:
         for state in http_states():
-            row = judged(state, installed, launcher)
+            row = judged(Group.NGINX, state, installed, launcher)
             wrong.append((row.figure(USUAL), row.figure(PORT_CHECK)))
+            opposite = replace(state, is_usable=not state.is_usable)
             with pytest.raises(Failed, match="the client ended"):
-                judged(replace(state, is_usable=not state.is_usable), installed, launcher)
+                judged(Group.NGINX, opposite, installed, launcher)
     assert wrong == [(0, 0), (0, 1), (1, 1)]
+
+
+def test_a_program_that_still_waits_has_no_exit_status() -> None:
+    """The default has no timeout, so the benchmark stops it."""
+    with Launcher() as launcher:
+        assert exit_status(launcher, ["sleep", "1000"], "", 0.1) is None
+        assert exit_status(launcher, ["sh", "-c", 'exit "$SERVER_URL"'], "2", 30) == 2
 
 
 @pytest.mark.timeout(300)

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from bench import docs_tables, store
-from bench.competitors import GATE, WAIT4X
+from bench.competitors import DEFAULT_GATE, GATE, WAIT4X
 from bench.docs_tables import TABLES, Samples
 from bench.launch import Failed
 from bench.results import Row
@@ -111,6 +111,30 @@ def test_the_table_of_migrations_adds_up_all_rounds(tmp_path: Path) -> None:
         "| install | 0 | 1 |",
         "| upgrade | 0 | 2 |",
         "| *blocked pods, of 2* | 0 | 0 |",
+    ]
+
+
+def test_each_group_of_verdicts_has_its_total(tmp_path: Path) -> None:
+    """A state without errors has no row, and a program without verdicts has no total."""
+
+    def state(key: str, wrong: dict[str, list[float]]) -> Row:
+        return Row(f"verdicts/{key}", key.rpartition("/")[2], "", wrong)
+
+    samples = stored(
+        tmp_path,
+        state("databases/usable/healthy", {DEFAULT_GATE: [0], WAIT4X: [0]}),
+        state("databases/usable/console", {DEFAULT_GATE: [0], WAIT4X: [1]}),
+        state("databases/unusable/locked", {DEFAULT_GATE: [1], WAIT4X: [1]}),
+        state("further/unusable/alarm", {DEFAULT_GATE: [1], WAIT4X: [0]}),
+        state("nginx/usable/healthy", {WAIT4X: [0]}),
+    )
+    assert TABLES["verdicts"](samples).splitlines()[2:] == [
+        "| *wrong in 3 states of databases* | **1** | 2 |",
+        "| locked | accepts | accepts |",
+        "| console |  | refuses |",
+        "| *wrong in 1 further states* | 1 | **0** |",
+        "| alarm | accepts |  |",
+        "| *wrong in 1 states of nginx* | n/a | 0 |",
     ]
 
 

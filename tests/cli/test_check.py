@@ -153,10 +153,10 @@ def test_a_variable_names_the_file_with_targets(enter: Enter, tmp_path: Path) ->
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
-        ((), "no target"),
+        ((), "auto found no database"),
         (("db:0",), "the port is not valid"),
         (("--timeout", "1s", "db:1"), "unknown option"),
-        (("db:1", "--", "true"), "use precheck TARGET... -- COMMAND"),
+        (("db:1", "--", "true"), "use precheck [TARGET...] -- COMMAND"),
         (("--output", "live", "db:1"), "use text or json"),
     ],
 )

@@ -40,7 +40,7 @@ def test_on_a_terminal(gate: Callable[..., Gate], tmp_path: Path) -> None:
     assert (done.status, screen.cursor, screen.scrolled) == (0, True, 0)
     causes = re.findall(r"\[([a-z-]+)\]", " ".join(map(" ".join, screen.frames)))
     assert list(dict.fromkeys(causes)) == STORY
-    assert any("starts anyway in 2 min" in " ".join(frame) for frame in screen.frames)
+    assert not any("starts anyway" in " ".join(frame) for frame in screen.frames)
     assert sum("✓ ready" in line for line in screen.lines) == 1
 
 

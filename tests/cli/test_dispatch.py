@@ -213,7 +213,7 @@ def test_the_gate_runs_no_subcommand(line: str, subcommand: str) -> None:
 @pytest.mark.parametrize(
     ("line", "replacement"),
     [
-        ("status", "precheck check auto"),
+        ("status", "precheck check,"),
         ("doctor", "precheck why"),
     ],
 )

@@ -74,7 +74,7 @@ def test_a_probe_gets_the_variables(saved):
 def test_a_missing_name():
     """The note names the variable in the file, because the reference may be part of a password."""
     Path(".env").write_text("REDIS_HOST=kv\nREDIS_PASSWORD=tu${lip7}")
-    done = call("explain", "auto#login", env={"PRECHECK_ENV_FILE": ".env"})
+    done = call("explain", "auto", env={"PRECHECK_ENV_FILE": ".env"})
     assert "REDIS_PASSWORD refers to a variable that is not set" in done.stderr
     assert "does not log in" in done.stdout
     assert "lip7" not in done.stdout + done.stderr

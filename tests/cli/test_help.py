@@ -44,7 +44,7 @@ def test_every_scheme_has_a_page(name: str, capsys: Capture) -> None:
         ("postgres", "postgresql"),
         ("RabbitMQ", "amqp"),
         ("http://", "http"),
-        ("auto#login", "auto"),
+        ("auto#required", "auto"),
         ("env(DATABASE_URL)", "wait"),
         ("refused:", "refused"),
         ("--interval", "interval"),
@@ -152,12 +152,11 @@ def test_own_options_come_first(capsys: Capture) -> None:
 def test_the_two_steps(file: str) -> None:
     """The overview and the README teach the same valid commands."""
     text = (SOURCE.parent / file).read_text() if file else overview()
-    lines = re.findall(r"precheck (.+) -- my-app", text)
-    first, second, *_, last = (shlex.split(line) for line in lines)
-    assert first == ["auto#login"]
-    assert second == ["auto#login#required"]
-    login, more = last
-    assert login == "auto#login"
+    lines = re.findall(r"precheck (.*)-- my-app", text)
+    first, *_, last = (shlex.split(line) for line in lines)
+    assert first == []
+    default, more = last
+    assert default == "auto"
     assert re.match(r"env\(DATABASE_URL\).*#(column|migration-dir)=", more)
     assert understand(last, {"DATABASE_URL": "postgres://app:secret@db/shop"}).root.members
 
@@ -171,7 +170,7 @@ def test_the_two_steps(file: str) -> None:
         ("--dotenv .env", "write --env-file .env"),
         ("auto --dry-run", "precheck explain auto"),
         ("auto#role=primary", "env(NAME)#role=primary\n"),
-        ("auto --login", "write 'auto#login'"),
+        ("auto --login", "auto logs in by default"),
         ("env(DATABASE_URL)#login", "only auto needs it"),
         ("env(REDIS_URL)", "name its file with --env-file"),
         ("DATABASE_URL", "write env(DATABASE_URL)"),

@@ -158,13 +158,6 @@ def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> N
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (
-            (),
-            (
-                "there is no target in the command line; write precheck monitor auto#login for "
-                "the servers in the environment variables, or name other targets"
-            ),
-        ),
         (("--port=x", "db:1"), "--port: 'x' is not a whole number"),
         (("--port=127.0.0.1", "db:1"), "is not a port, or an IP address with a port"),
         (("--port=localhost:80", "db:1"), "is not a port, or an IP address with a port"),

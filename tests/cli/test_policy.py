@@ -13,7 +13,8 @@ from harness.command_line import understand
 from harness.guides import ROOT
 from harness.process import Gate, run
 from service_precheck.arguments import RESTART_FILE
-from service_precheck.cli.annotations import is_restarted, reason_to_open
+from service_precheck.cli.annotations import reason_to_open
+from service_precheck.cli.restarts import is_restarted
 from service_precheck.core.errors import UsageError
 from tools.deploy import generated
 
@@ -112,7 +113,7 @@ def test_a_word_switches_the_gate_off(tmp_path: Path) -> None:
 @pytest.mark.parametrize("word", ["true", "True", "yes", "no", "on", "null", "enabled"])
 def test_other_words_are_not_switches(tmp_path: Path, word: str) -> None:
     """The gate would wait for ever for such a host. With a scheme or a port, it is one."""
-    with pytest.raises(UsageError, match=r"write auto#login .* or off"):
+    with pytest.raises(UsageError, match=r"write auto .* or off"):
         understand(list(volume(tmp_path, word)), {})
     assert len(understand(list(volume(tmp_path, f"dns://{word}\n{word}:80")), {}).root.members) == 2
 
@@ -121,6 +122,6 @@ def test_other_words_are_not_switches(tmp_path: Path, word: str) -> None:
 def test_the_file_that_allows_a_restart(tmp_path: Path, name: str) -> None:
     """The policy and the Component give it the name that the gate looks for."""
     assert RESTART_FILE in (ROOT / "deploy" / name).read_text()
-    assert not is_restarted(str(tmp_path))
+    assert not is_restarted(str(tmp_path), {})
     (tmp_path / RESTART_FILE).touch()
-    assert is_restarted(str(tmp_path))
+    assert is_restarted(str(tmp_path), {})

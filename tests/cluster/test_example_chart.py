@@ -68,12 +68,14 @@ def test_install_and_upgrade(restricted: Namespace) -> None:
 
 
 def test_a_corrected_secret(restricted: Namespace) -> None:
-    """After its timeout, the gate restarts with the new password. The pod does not start before."""
+    """After two minutes, the gate restarts with the new password. The pod does not start before."""
     restricted.apply(DATABASE)
     restricted.wait_ready(300)
     set_password(restricted, "outdated")
     release(restricted, FIRST)
     wait_for_log(restricted, "catalogue", "[auth-refused]")
+    # With a shorter hash, the gate would hold. Only a change of the pod template changes the hash.
+    assert len(restricted.pod("catalogue")["metadata"]["labels"]["pod-template-hash"]) >= 9
     set_password(restricted, "app-secret")
     restricted.kubectl("rollout", "status", "deployment/catalogue", "--timeout=8m")
 
@@ -83,7 +85,7 @@ def test_a_corrected_secret(restricted: Namespace) -> None:
 
 
 def test_lint_accepts_the_chart(tmp_path: Path) -> None:
-    """`lint` has no warning, not even about the timeout."""
+    """`lint` has no warning."""
     shutil.copy(DATABASE, tmp_path)
     (tmp_path / "release.yaml").write_text(program("helm", "template", "shop", str(CHART)))
     done = run("lint", str(tmp_path), command=CLI)

@@ -1,4 +1,4 @@
-"""`auto#login` with PostgreSQL behind PgBouncer. The servers start before the user exists."""
+"""`auto` with PostgreSQL behind PgBouncer. The servers start before the user exists."""
 
 from __future__ import annotations
 
@@ -108,15 +108,15 @@ def stack(cluster: Cluster, namespace: Namespace) -> Iterator[Namespace]:
 
 
 def test_applications_wait_for_their_user_and_database(stack: Namespace) -> None:
-    """With `auto#login`, no application restarts. With `auto`, the same application does.
+    """With `auto`, no application restarts. With `auto#login=false`, the same application does.
 
     The shop has DB_HOST and its related variables, and Miniflux has DATABASE_URL. While the server
     refuses the password, `precheck why` names the Secret. No log contains the password.
     """
     stack.apply(
-        application("shop", SHOP, "auto#login"),
-        application("miniflux", FEED_READER, "auto#login"),
-        application("control", SHOP, "auto"),
+        application("shop", SHOP, "auto"),
+        application("miniflux", FEED_READER, "auto"),
+        application("control", SHOP, "auto#login=false"),
     )
 
     wait_for_cause(stack, "shop", "auth-refused")

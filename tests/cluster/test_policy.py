@@ -413,7 +413,7 @@ def image_volumes(namespace: Namespace, pod: Object) -> list[Object]:
     ("targets", "count"),
     [
         (f"# The schema\r\n  {IN_IMAGE}  # all of it\r\n", 1),
-        ("auto#login#file=/app-image/.env\nhttps://api#ca=/app-image/ca.pem", 1),
+        ("auto#file=/app-image/.env\nhttps://api#ca=/app-image/ca.pem", 1),
         ("https://api#header-file=X-Key=/app-image/key", 1),
         ("host=db dbname=shop #migration-dir=/app-image/migrations", 1),
         ("file:///app-image/ready", 1),
@@ -604,7 +604,7 @@ def test_the_policy_does_not_drift(home: Namespace) -> None:
 @pytest.mark.usefixtures("services")
 def test_a_chart_with_auto(own: Namespace, tmp_path: Path) -> None:
     """The pod gets the gate. The Deployment, which Argo CD compares with the chart, does not."""
-    values = json.dumps({"podAnnotations": {WAIT_FOR: f"auto#timeout={2 * story.START_SECONDS}"}})
+    values = json.dumps({"podAnnotations": {WAIT_FOR: "auto"}})
 
     def install(release: str, chart: str) -> None:
         archive = tmp_path / f"{chart}.tgz"

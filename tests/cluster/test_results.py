@@ -60,7 +60,7 @@ def test_add_gates_safely(own: Namespace) -> None:
 
     The workload without a gate has the same variable, and gets no finding.
     """
-    (trial,) = set(re.findall(r"auto#login#timeout=\w+", RUNBOOK))
+    (trial,) = set(re.findall(r"auto#timeout=\w+", RUNBOOK))
     unused = {"REDIS_URL": "redis://old-cache:6379"}
     own.apply(application("shop", trial, unused, replicas=2), application("no-gate", "", unused))
     own.wait_ready()
@@ -70,7 +70,7 @@ def test_add_gates_safely(own: Namespace) -> None:
     assert re.search(r"shop-\S+ started .+ ago without redis://old-cache:6379", why(own))
 
     (option,) = re.findall(r"#ignore=\w+", finding["right"])
-    own.apply(application("shop", f"auto#login{option}", unused, replicas=2))
+    own.apply(application("shop", f"auto{option}", unused, replicas=2))
     own.wait_ready()
     until(lambda: not skipped(own), own.problems)
     assert "old-cache" not in why(own)
@@ -106,11 +106,11 @@ def test_similar_workloads_keep_their_own_targets(own: Namespace) -> None:
 
 
 def test_a_database_that_waits_for_itself(own: Namespace) -> None:
-    """`auto` finds its own Service. `why` reports a cycle, although a timeout will end it."""
+    """`auto` finds its own Service. `why` reports a cycle, which no timeout will end."""
     own.apply(application("db", "auto", {"DB_HOST": "db", "DB_PORT": "5432"}), service("db", 5432))
     logs = ("logs", "deployment/db", "--container=precheck")
     until(lambda: "[refused]" in own.kubectl(*logs, check=False), own.problems)
     own.wait_for_running_gate()
     answer = asking.why(own, "db")
     assert [cause["kind"] for cause in answer["causes"]] == ["cycle"], answer
-    assert "never" not in why(own)
+    assert "never" in why(own)

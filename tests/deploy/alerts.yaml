@@ -21,7 +21,7 @@ tests:
             exp_annotations:
               summary: A gate has blocked the pod a for 10 minutes.
               description: To find the cause, run `precheck why -n shop`.
-  - name: a gate that gives up after three minutes has an alert before that, and a short wait has none
+  - name: a wait of three minutes has an alert, and a short wait has none
     interval: 30s
     input_series:
       - series: kube_pod_init_container_status_running{namespace="shop", pod="a", container="precheck"}

@@ -30,7 +30,7 @@ def first(settings: str, options: str = "") -> str:
 def both(settings: str) -> list[list[Target]]:
     """Return the targets of each form for the server in the first variable."""
     name = settings.partition("=")[0]
-    found = (target for node in nodes(settings, "auto#login") for target in leaves(node))
+    found = (target for node in nodes(settings, "auto") for target in leaves(node))
     (named,) = nodes(settings, first(settings))
     return [list(leaves(named)), [target for target in found if name in target.found_in]]
 

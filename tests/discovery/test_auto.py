@@ -1,6 +1,5 @@
 """The target `auto` in the gate, the subcommands, the library and the monitor."""
 
-import asyncio
 import json
 import os
 from collections.abc import Iterator
@@ -17,11 +16,8 @@ from harness.ports import free_port
 from harness.process import call, run
 from harness.sockets import Behaviour, Connection, Server, answer, close, hang, reset, say
 from harness.tls import TLS, Authority
-from service_precheck import Monitor, WaitTimeout, check, wait, wait_async
-from service_precheck.auto import found_targets
-from service_precheck.cli import gate
+from service_precheck import Monitor, check, wait
 from service_precheck.library import look, parsed
-from service_precheck.targets.common_options import TIMEOUT
 from tests.monitor.running import until
 from tests.protocols.mysql.scripted import error
 
@@ -58,16 +54,16 @@ def test_only_evidence_keeps_the_gate_closed(behaviour: Behaviour, cause: str | 
     with Server(behaviour) as server:
         verdict = ask_auto(REDIS_URL=f"redis://app:hunter2@{server.address}")
     assert verdict.cause == cause
-    assert verdict.ready or "add #ignore=REDIS_URL to auto" in verdict.hint
+    assert verdict.ready or "add the target auto#ignore=REDIS_URL" in verdict.hint
     assert not any(b"hunter2" in connection.received for connection in server.connections)
 
 
-@pytest.mark.parametrize("form", ["auto", "auto#login"])
+@pytest.mark.parametrize("form", ["auto", "auto#login=false"])
 def test_the_remedy_comes_before_the_way_out(form: str, dead: dict[str, str]) -> None:
     """For a dead server, the first advice is not to ignore it."""
     first, second = ask_with(form, **dead).hint.split("; ")
     assert first.startswith("check that the server is running")
-    assert second.endswith("add #ignore=REDIS_URL to auto")
+    assert second.endswith("add the target auto#ignore=REDIS_URL")
 
 
 def test_a_url_with_a_line_break(dead: dict[str, str]) -> None:
@@ -124,7 +120,7 @@ def test_a_proxy_that_ends_tls(url: str, enter: Enter, authority: Authority) -> 
 
 
 @pytest.mark.slow
-def test_a_guess_never_fails_a_start(dead: dict[str, str]) -> None:
+def test_its_own_timeout_starts_the_command(dead: dict[str, str]) -> None:
     """The command runs after the timeout of `auto`. Only `--timeout` ends with 124."""
     done = run("auto#timeout=1s", "--", "/bin/echo", "started", env=dead)
     assert (done.status, done.stdout) == (0, "started\n")
@@ -136,37 +132,10 @@ def test_a_guess_never_fails_a_start(dead: dict[str, str]) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("dead")
-def test_an_overall_timeout_replaces_the_default(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The wait fails, although `auto` alone would have given up long before."""
-    monkeypatch.setattr(found_targets, "CACHE_TIMEOUT_SECONDS", 0.01)
-    assert wait("auto").started_without
-    with pytest.raises(WaitTimeout):
-        wait("auto", timeout=0.3)
-    with pytest.raises(WaitTimeout):
-        asyncio.run(wait_async("auto", timeout=0.3))
-
-
-@pytest.mark.parametrize(
-    ("words", "variables", "timeout"),
-    [([], {}, 60), (["--timeout=5m"], {}, None), ([], {"PRECHECK_TIMEOUT": "5m"}, None)],
-    ids=["default", "option", "the Action"],
-)
-def test_the_commands_timeout_replaces_the_default(
-    words: list[str], variables: dict[str, str], timeout: int | None
-) -> None:
-    """Without a timeout of its own, a dead server fails the gate."""
-    with patch.object(gate, "wait") as waiting:
-        gate.run([*words, "auto"], {"REDIS_HOST": "cache", **variables})
-    (guess,) = waiting.call_args.args[0].members
-    assert guess[TIMEOUT] == timeout
-
-
-@pytest.mark.slow
 @pytest.mark.parametrize("output", ["plain", "json", "live"])
 def test_nothing_found(output: str) -> None:
-    """The gate says so, and opens."""
-    done = run(f"--output={output}", "auto")
+    """With SQLite, the gate says so, and opens."""
+    done = run(f"--output={output}", env={"DATABASE_URL": "sqlite:///shop.db"})
     assert done.status == 0
     assert "found no database" in done.stderr + done.stdout
 
@@ -202,7 +171,7 @@ def test_check(dead: dict[str, str], enter: Enter) -> None:
     assert [item["cause"] for item in json.loads(done.stdout)["dependencies"]] == [None, "refused"]
 
 
-@pytest.mark.parametrize("target", ["auto", "auto#file=/dev/null"])
+@pytest.mark.parametrize("target", ["auto#timeout=1m", "auto#optional#file=/dev/null"])
 def test_a_check_of_nothing_fails(target: str) -> None:
     """A script must not take a typing error for a healthy server."""
     done = call("check", target)
@@ -228,8 +197,8 @@ def test_a_value_in_place_of_a_name(value: str) -> None:
         ("any(auto, db)", "dns://auto"),
         ("auto#on-timeout=fail", "#required"),
         ("auto#timeout=1m#on-timeout=fail", "#required"),
-        ("auto#timeout=0", "#required"),
-        ("auto#login#timeout=never", "#required"),
+        ("auto#timeout=0", "remove #timeout"),
+        ("auto#timeout=never", "remove #timeout"),
         ("auto#required#optional", "contradict"),
         ("auto#ignore=A,B", "repeat the option"),
         ("auto#file=redis://:hunter2@cache", "cannot read a URL"),

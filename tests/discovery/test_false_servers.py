@@ -31,7 +31,7 @@ def settings(prefix: str, server: Server) -> dict[str, str]:
     return {f"{prefix}_{ending}": value for ending, value in values.items()}
 
 
-@pytest.mark.parametrize("form", ["auto#login", "env({}_HOST)"])
+@pytest.mark.parametrize("form", ["auto", "env({}_HOST)"])
 @pytest.mark.parametrize("prefix", ["REDIS", "ELASTICSEARCH", "CLICKHOUSE", "RABBITMQ"])
 def test_another_protocol(prefix: str, form: str, enter: Enter) -> None:
     """The name of the variable may mislead, so the server counts as ready without a login."""
@@ -42,7 +42,7 @@ def test_another_protocol(prefix: str, form: str, enter: Enter) -> None:
     assert not has_password(server)
 
 
-@pytest.mark.parametrize("form", ["auto#login", "env(REDIS_HOST)"])
+@pytest.mark.parametrize("form", ["auto", "env(REDIS_HOST)"])
 def test_another_protocol_after_a_closed_port(form: str, enter: Enter) -> None:
     """An attempt that has reached no server has not confirmed the protocol."""
     server = enter(Server(say(WEB_PAGE), opened=False))
@@ -68,7 +68,7 @@ def test_another_applications_red_index(web: ScriptedHTTP) -> None:
     shards = {f"{name}_shards": 0 for name in ("active", "initializing", "unassigned")}
     health = json.dumps({"status": "red", "number_of_nodes": 1, **shards}).encode()
     web.on("*", respond(200, health))
-    hint = ask_with("auto#login", ES_URL=web.url).hint
+    hint = ask_with("auto", ES_URL=web.url).hint
     assert "#index=NAME" in hint
     ask_with("env(ES_URL)#index=mine", ES_URL=web.url)
     assert "/mine" in web.requests[-1].target
@@ -85,22 +85,22 @@ def test_a_frozen_database(enter: Enter) -> None:
 def test_the_right_protocol(enter: Enter) -> None:
     """The recording shows a password, but only on the second connection."""
     server = enter(Server(answer(b"\r\n", NEEDS_PASSWORD)))
-    assert not ask_with("auto#login", **settings("REDIS", server)).ready
+    assert not ask_with("auto", **settings("REDIS", server)).ready
     assert [PASSWORD.encode() in one.received for one in server.connections] == [False, True]
 
 
 @pytest.mark.parametrize("setting", [{"REDIS_TLS": "true"}, {"REDIS_TLS_CA_FILE": "/missing"}])
 def test_a_false_certificate(setting: dict[str, str], enter: Enter, authority: Authority) -> None:
-    """`env(NAME)` waits, and `auto#login` opens without a login."""
+    """`env(NAME)` waits, and `auto` opens without a login."""
     server = enter(Server(say(NEEDS_PASSWORD), tls=TLS(authority.issue())))
     variables = settings("REDIS", server) | setting
     assert ask_with("env(REDIS_HOST)", **variables).cause in ("tls-untrusted", "local")
-    verdict = ask_with("auto#login", **variables)
+    verdict = ask_with("auto", **variables)
     assert (verdict.ready, verdict.login_unchecked) == (True, True)
     assert not has_password(server)
 
 
-@pytest.mark.parametrize("form", ["auto#login", "env(REDIS_HOST)"])
+@pytest.mark.parametrize("form", ["auto", "env(REDIS_HOST)"])
 def test_no_tls(form: str, enter: Enter) -> None:
     """The application could not use this server either."""
     server = enter(Server(say(NEEDS_PASSWORD)))
@@ -108,7 +108,7 @@ def test_no_tls(form: str, enter: Enter) -> None:
     assert not has_password(server)
 
 
-@pytest.mark.parametrize("form", ["auto#login", "env(JOBS__CELERY__BROKER_URL)"])
+@pytest.mark.parametrize("form", ["auto", "env(JOBS__CELERY__BROKER_URL)"])
 def test_no_tls_beside_a_setting_with_another_prefix(form: str, enter: Enter) -> None:
     """The setting may be stale, so the gate opens."""
     server = enter(Server(answer(b"\r\n", NEEDS_PASSWORD)))
@@ -131,7 +131,7 @@ def only_tls(authority):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("form", ["auto#login", "env(SHOP_URL)"])
+@pytest.mark.parametrize("form", ["auto", "env(SHOP_URL)"])
 @pytest.mark.parametrize("scheme", ["redis", "mqtt", "clickhouse", "influxdb", "amqp", "mongodb"])
 def test_a_url_at_a_port_with_tls(scheme, form, enter, authority):
     """The application may turn TLS on in its code, so the gate opens without a login."""
@@ -158,7 +158,7 @@ def test_a_url_with_an_option_at_a_port_with_tls(enter, authority):
 def test_a_url_at_another_server(behaviour, cause, enter):
     """Unlike the name of a variable, a URL leaves no doubt about the protocol."""
     server = enter(Server(behaviour))
-    assert ask_with("auto#login", REDIS_URL=f"redis://:{PASSWORD}@{server.address}").cause == cause
+    assert ask_with("auto", REDIS_URL=f"redis://:{PASSWORD}@{server.address}").cause == cause
     assert not has_password(server)
 
 
@@ -191,7 +191,7 @@ def asks_for_clear_text(authority):
     return Server(behave)
 
 
-@pytest.mark.parametrize("form", ["auto#login", "env(DATABASE_URL)"])
+@pytest.mark.parametrize("form", ["auto", "env(DATABASE_URL)"])
 @pytest.mark.parametrize(
     ("query", "variables", "is_trusted", "gets_password"),
     [
@@ -220,7 +220,7 @@ def test_clear_text_for_postgresql(
     assert (verdict.ready and "sslmode=" in verdict.warning) == (not gets_password)
 
 
-@pytest.mark.parametrize("form", ["auto#login", "env(DATABASE_URL)"])
+@pytest.mark.parametrize("form", ["auto", "env(DATABASE_URL)"])
 @pytest.mark.parametrize(
     ("query", "variables"),
     [
@@ -245,7 +245,7 @@ def test_a_client_certificate_is_not_a_mode(enter, authority):
     """It turns TLS on, but does not make the server trusted."""
     server, client = enter(asks_for_clear_text(authority)), authority.client("app")
     url = f"postgres://app:{PASSWORD}@{server.address}?sslcert={client.chain}&sslkey={client.key}"
-    assert ask_with("auto#login", DATABASE_URL=url).login_unchecked
+    assert ask_with("auto", DATABASE_URL=url).login_unchecked
     assert not has_password(server)
 
 
@@ -253,5 +253,5 @@ def test_jdbc_ignores_the_mode_of_libpq(enter, authority):
     """So PGSSLMODE does not allow clear text for its URL."""
     server = enter(asks_for_clear_text(authority))
     url = f"jdbc:postgresql://{server.address}/shop?user=app&password={PASSWORD}"
-    assert ask_with("auto#login", DATABASE_URL=url, PGSSLMODE="prefer").login_unchecked
+    assert ask_with("auto", DATABASE_URL=url, PGSSLMODE="prefer").login_unchecked
     assert not has_password(server)

@@ -44,7 +44,7 @@ def found(path, content, *others, settings="A=1"):
     """Return the targets for a file, or only those of the `others`."""
     with open(path, "wb") as file:
         file.write(content.encode() if isinstance(content, str) else content)
-    members = nodes(settings, f"auto#login#file={path}", *others)
+    members = nodes(settings, f"auto#timeout=1m#file={path}", *others)
     return [leaf for node in members[: len(others) or None] for leaf in leaves(node)]
 
 
@@ -221,7 +221,7 @@ def test_an_unusable_file(path, content, problem, line):
 @pytest.mark.parametrize("others", [[], ["env(DB_HOST)"], ["auto#optional"]])
 def test_a_missing_file(subcommand, others):
     """The file may demand TLS, so no other setting is enough."""
-    done = call(subcommand, "auto#login#file=late.json", *others, env={"DB_HOST": "127.0.0.1"})
+    done = call(subcommand, "auto#file=late.json", *others, env={"DB_HOST": "127.0.0.1"})
     assert done.status == 2
     assert "No such file or directory" in done.stderr
 

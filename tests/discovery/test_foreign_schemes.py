@@ -29,7 +29,7 @@ def advised(message: str) -> str:
 )
 def test_the_warning_of_auto(url: str, start: str) -> None:
     """It shows a scheme with the same protocol, and never the password."""
-    target = single("auto#login", {"DATABASE_URL": url})
+    target = single("auto", {"DATABASE_URL": url})
     warning = doubt_in(target)
     assert advised(warning).startswith(start)
     assert single(advised(warning), {"VARIABLE": "tulip7"}).has_credentials()
@@ -49,7 +49,7 @@ def test_the_error_of_a_target(url: str) -> None:
 
 def test_a_server_without_a_probe() -> None:
     """No target could log in, so the warning shows none."""
-    target = single("auto#login", {"QUEUE_URL": "pulsar://app:tulip7@mq"})
+    target = single("auto", {"QUEUE_URL": "pulsar://app:tulip7@mq"})
     assert doubt_in(target).endswith("there is no scheme 'pulsar'")
 
 

@@ -37,7 +37,7 @@ SOCKETS = (
 )
 def test_auto_skips_the_setting(url: str, reason: str) -> None:
     """The reason names the cause, and no secret."""
-    found = discover({"DATABASE_URL": url}, auto.merged([parse("auto#login")]), [], None)
+    found = discover({"DATABASE_URL": url}, auto.merged([parse("auto")]), [], None)
     assert found.targets == ()
     assert reason in str(found.skipped["DATABASE_URL"])
     assert "hunter22" not in str(found.skipped["DATABASE_URL"])

@@ -1,4 +1,4 @@
-"""`auto#login` and `env(NAME)` turn the application's settings into the same logins."""
+"""`auto` and `env(NAME)` turn the application's settings into the same logins."""
 
 from collections import Counter
 from pathlib import Path
@@ -8,7 +8,7 @@ import pytest
 from bench.logins import FORMS, results
 from harness.process import call
 from service_precheck.core.errors import UsageError
-from service_precheck.targets.groups import leaves, may_start_without
+from service_precheck.targets.groups import leaves
 from service_precheck.targets.inference import Check
 from tests.discovery.examples import (
     LOGIN,
@@ -188,7 +188,7 @@ def test_doubts(settings: str) -> None:
 
 @pytest.mark.parametrize("settings", WITHOUT_LOGIN)
 def test_without_a_login(settings: str) -> None:
-    """If no setting has the server's password, both forms check as plain `auto` does."""
+    """If no setting has the server's password, both forms check it without a login."""
     for targets in both(settings):
         assert spelled(targets) == WITHOUT_LOGIN[settings]
         assert all(
@@ -291,16 +291,58 @@ def test_a_port_with_the_option_of_a_login(address: str, advice: str) -> None:
     assert str(caught.value).endswith(advice)
 
 
+@pytest.mark.parametrize(
+    ("settings", "users"),
+    [
+        (f"A_URL={SHOP} | B_URL=postgres://app:other@db,db2/shop", []),
+        ("A_URL=postgres://app@db/a | B_URL=postgres://ro@db,db2/b | PGPASSWORD=pw", []),
+        ("A_URL=redis://:pw@kv | B_URL=redis://default:other@kv", []),
+        (f"A={SHOP} | B=postgres://app:other@db2/shop | C=postgres://db,db2", ["app", "app"]),
+        (f"A={SHOP} | PG_READ_HOST=db,db2 | PG_USER=ro | PG_PASSWORD=x", ["app", "ro", "ro"]),
+        (f"{PG} | REPORTS_URL=postgres://ro:other@db,db2/reports", ["app", "ro", "ro"]),
+        (f"A_URL=mysql://db/other | DATABASE_URL={SHOP} | DB_HOST=db", ["app"]),
+    ],
+)
+def test_settings_that_share_a_host(settings: str, users: list[str]) -> None:
+    """One account never gets two passwords, and a shared host does not join two servers."""
+    targets = [target for node in nodes(settings, "auto") for target in leaves(node)]
+    assert [target.user for target in targets if target.has_credentials()] == users
+
+
 def test_a_variable_in_a_longer_target() -> None:
     """Only a whole `env(NAME)` means the connection."""
     found = nodes(PG, "dns://env(DB_HOST)", "env(DB_HOST):env(DB_PORT)", "mysql://env(DB_HOST)")
     assert [node.spelled() for node in found] == ["dns://db", "db:5432", "mysql://db:3306/"]
 
 
-@pytest.mark.parametrize("other", ["other:pw", "app:other"])
+@pytest.mark.parametrize(
+    "urls",
+    [
+        (SHOP, "postgresql://owner:other@db:5432/shop"),
+        ("redis://:pw@kv:6379/", "redis://worker:other@kv:6379/"),
+        ("amqp://app:pw@mq:5672/", "amqp://worker:other@mq:5672/"),
+    ],
+)
+def test_each_url_with_its_own_account_logs_in(urls: tuple[str, str]) -> None:
+    """The application needs both, for example one for its migrations."""
+    found = nodes(f"A_URL={urls[0]} | B_URL={urls[1]}", "auto")
+    assert {node.spelled(): node.found_in for node in found} == {
+        urls[0]: ("A_URL",),
+        urls[1]: ("B_URL",),
+    }
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        "B_URL=postgres://app:other@db/shop",
+        "B_URL=postgres://other@db/shop | B_PASSWORD=other",
+        "B_DB_HOST=db:5432 | B_DB_USER=other | B_DB_PASSWORD=other",
+    ],
+)
 def test_several_logins_for_one_server(other: str) -> None:
-    """`auto#login` does not choose between them, but the user can."""
-    settings = f"A_URL={SHOP} | B_URL=postgres://{other}@db/shop"
+    """One may be outdated. `auto` does not choose between them, but the user can."""
+    settings = f"A_URL={SHOP} | {other}"
     named, (found,) = both(settings)
     assert spelled(named) == SHOP
     assert not found.has_credentials()
@@ -317,36 +359,35 @@ def test_several_logins_for_one_server(other: str) -> None:
 )
 def test_auto_never_rejects_a_value(settings: str) -> None:
     """The same value is an error in `env(NAME)`."""
-    (node,) = nodes(settings, "auto#login")
-    assert may_start_without(node)
+    (node,) = nodes(settings, "auto")
     assert not any(target.has_credentials() for target in leaves(node))
     with pytest.raises(UsageError):
         nodes(settings, first(settings))
 
 
 def test_several_databases_on_one_server() -> None:
-    """`auto#login` waits for each of them, and its options apply to each."""
+    """`auto` waits for each of them, and its options apply to each."""
     settings = f"A_URL={SHOP}_cache | B_URL={SHOP} | C_URL={SHOP} | PGHOST=db"
-    found = [one for node in nodes(settings, "auto#login#interval=1s") for one in leaves(node)]
+    found = [one for node in nodes(settings, "auto#interval=1s") for one in leaves(node)]
     assert spelled(found) == f"{SHOP}_cache#interval=1s {SHOP}#interval=1s"
     assert [target.found_in for target in found] == [("A_URL", "C_URL", "PGHOST"), ("B_URL",)]
 
 
 def test_several_kinds_of_servers_in_one_value() -> None:
     """None of them gets the password."""
-    found = nodes("A_HOSTS=db:5432,kv:6379 | A_USER=app | A_PASSWORD=pw", "auto#login")
+    found = nodes("A_HOSTS=db:5432,kv:6379 | A_USER=app | A_PASSWORD=pw", "auto")
     assert [node.name for node in found] == ["postgresql://db:5432/", "redis://kv:6379/"]
 
 
 def test_a_url_inside_a_longer_value() -> None:
     """The rest of the value may have further demands, and further secrets."""
-    (node,) = nodes('CONFIG={"key":"hunter2","url":"redis://:pw@kv"}', "auto#login")
+    (node,) = nodes('CONFIG={"key":"hunter2","url":"redis://:pw@kv"}', "auto")
     (target,) = leaves(node)
     assert (target.name, doubt_in(target)) == ("redis://kv:6379/", "")
 
 
 def test_one_password_of_libpq_for_two_servers() -> None:
-    """`auto#login` does not know to which one it belongs."""
+    """`auto` does not know to which one it belongs."""
     settings = "A_URL=postgres://app@db | PGPASSWORD=pw"
     assert all(target.has_password() for (target,) in both(settings))
     (named,), (found,) = both(f"{settings} | B_URL=postgres://app@other")
@@ -363,15 +404,15 @@ def test_one_password_of_libpq_for_two_servers() -> None:
 def test_passwords_in_files(name: str, text: str, expected: str, tmp_path: Path) -> None:
     """The gate reads a password as the application does, and overlooks no profile or demand."""
     (tmp_path / name).write_text(text)
-    (target,) = leaves(*nodes("OTHER=1", f"auto#login#file={tmp_path}/{name}"))
+    (target,) = leaves(*nodes("OTHER=1", f"auto#file={tmp_path}/{name}"))
     assert (target.host, target.password.reveal()) == ("kv", expected)
 
 
 def test_a_named_connection_replaces_the_guess() -> None:
     """It has no timeout, while the other server keeps that of `auto`."""
     settings = f"{PG} | REDIS_HOST=kv | REDIS_PASSWORD=pw"
-    found = nodes(settings, "auto#login", "env(DB_HOST)#role=primary")
-    cache = "redis://:pw@kv:6379/#timeout=1m#on-timeout=start"
+    found = nodes(settings, "auto", "env(DB_HOST)#role=primary")
+    cache = "redis://:pw@kv:6379/"
     assert [node.spelled() for node in found] == [f"{SHOP}#role=primary", cache]
 
 
@@ -379,21 +420,21 @@ def test_a_named_connection_replaces_the_guess() -> None:
 def test_a_named_connection_keeps_other_logins_to_its_server(other: str) -> None:
     """Otherwise, following a hint about one database or user would drop the check of the other."""
     settings = f"DATABASE_URL=postgres://app:pw@db/shop | OTHER_URL=postgres://{other}"
-    _, guessed = nodes(settings, "auto#login", "env(OTHER_URL)#database=postgres")
-    assert guessed.spelled().startswith("postgresql://app:pw@db:5432/shop#")
+    _, guessed = nodes(settings, "auto", "env(OTHER_URL)#database=postgres")
+    assert guessed.spelled() == SHOP
 
 
 def test_a_file(tmp_path: Path) -> None:
     """Its settings pair with each other, and with the variables."""
     path = tmp_path / "shop.ini"
     path.write_text('[database]\nhost = db\nport = 5432\nuser = "app"\npassword = ${SECRET}\n')
-    (node,) = nodes("DATABASE_PASSWORD=pw | DATABASE_NAME=shop", f"auto#login#file={path}")
+    (node,) = nodes("DATABASE_PASSWORD=pw | DATABASE_NAME=shop", f"auto#file={path}")
     assert spelled(list(leaves(node))) == SHOP
-    (node,) = nodes("OTHER=1", f"auto#login#file={path}")
+    (node,) = nodes("OTHER=1", f"auto#file={path}")
     assert "write env(database.host)#password-env=VARIABLE" in doubt_in(next(leaves(node)))
 
 
-@pytest.mark.parametrize("target", ["auto#login", "env(DB_HOST)"])
+@pytest.mark.parametrize("target", ["auto", "env(DB_HOST)"])
 def test_explain(target: str) -> None:
     """It names each variable that the login uses, and no other one."""
     settings = variables(f"{PG} | DB_SSL=true | DB_POOL=5") | {"DB_PASSWORD": "hunter2"}

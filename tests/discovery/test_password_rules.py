@@ -172,10 +172,10 @@ def assert_protects(target: Target, connection: Connection) -> None:
 def test_no_choice_of_targets_weakens_a_login(application: list[Connection]) -> None:
     """Each password meets the demands of all connections to its server, and goes nowhere else."""
     variables = variables_of(application)
-    sent = logins(variables, "auto#login")
+    sent = logins(variables, "auto")
     for chosen in application:
-        sent += logins(variables, f"auto#login#ignore={chosen.name}")
-        beside_auto = logins(variables, "auto#login", f"env({chosen.name})")
+        sent += logins(variables, f"auto#ignore={chosen.name}")
+        beside_auto = logins(variables, "auto", f"env({chosen.name})")
         sent += [each for each in beside_auto if each.found_in or not chosen.may_name_its_mode]
     for target in sent:
         assert target.password.reveal() == f"for-{target.host}"
@@ -198,7 +198,7 @@ def test_an_unassigned_setting(application: list[Connection], data: st.DataObjec
     kind = application[0].kind
     silent = Connection(kind, application[0].prefix, application[0].is_url)
     unassigned = assignment(data.draw(st.sampled_from(kind.unassigned)))
-    for text in ("auto#login", f"env({silent.name})"):
+    for text in ("auto", f"env({silent.name})"):
         assert logins(silent.variables, text)
         assert not logins(silent.variables | unassigned, text)
         assert logins(silent._replace(switch="SSL=false").variables | unassigned, text)
@@ -213,7 +213,7 @@ def test_the_settings_of_another_server(application: list[Connection]) -> None:
         connection._replace(prefix=f"REPORTS_{connection.prefix}", host="other")
         for connection in application
     ]
-    for text in ("auto#login", f"env({own.name})"):
+    for text in ("auto", f"env({own.name})"):
         sent = logins(variables_of([own, *others]), text)
         assert "db" in [target.host for target in sent]
 
@@ -223,11 +223,11 @@ def test_the_settings_of_another_server(application: list[Connection]) -> None:
 def test_separate_parameters_are_never_weaker(kind: Kind, data: st.DataObject) -> None:
     """`DB_OPTIONS` beside a host demands at least as much as the same parameters in a URL."""
     host = Connection(kind, kind.prefixes[0], is_url=False, parameters=data.draw(parameters(kind)))
-    sent = logins(host.variables, "auto#login")
+    sent = logins(host.variables, "auto")
     if host.parameters in ("", "sslmode=require", "sslMode=REQUIRED", "ssl=true"):
         assert sent
     for target in sent:
-        in_url = logins(host._replace(is_url=True).variables, "auto#login")
+        in_url = logins(host._replace(is_url=True).variables, "auto")
         if in_url:
             assert protection(target) >= protection(in_url[0])
         else:
@@ -240,7 +240,7 @@ def test_a_named_url_replaces_its_parts(kind: Kind, data: st.DataObject) -> None
     first, second, *_ = data.draw(st.permutations(kind.prefixes))
     url = Connection(kind, first, is_url=True)
     host = Connection(kind, second, is_url=False, host=data.draw(st.sampled_from(("db", "other"))))
-    sent = logins(variables_of([url, host]), "auto#login", f"env({url.name})")
+    sent = logins(variables_of([url, host]), "auto", f"env({url.name})")
     assert [target.host for target in sent] == list(dict.fromkeys(("db", host.host)))
 
 
@@ -279,7 +279,7 @@ def logins_with_file(file, variables, *texts):
     name, text = file
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, name).write_text(text)
-        return logins(variables, f"auto#login#file={folder}/{name}", *texts)
+        return logins(variables, f"auto#file={folder}/{name}", *texts)
 
 
 @settings(max_examples=300)
@@ -314,7 +314,7 @@ def test_a_variant_never_weakens_a_login(kind, as_file, is_url, data):
     for others in ((), (f"env({base.name})",)):
         sent = logins_with_file(as_file(changes), base.variables, *others)
         if not changes:
-            assert len(sent) == len(logins(base.variables, "auto#login"))
+            assert len(sent) == len(logins(base.variables, "auto"))
         for target in sent:
             (expected,) = logins(base.variables | changes, f"env({base.name})")
             assert protection(target) >= protection(expected)

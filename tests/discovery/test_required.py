@@ -1,4 +1,4 @@
-"""`auto#required` holds the application until its servers work, as a wait script does."""
+"""`auto#required` never starts the application without a server."""
 
 import os
 from collections.abc import Iterator
@@ -15,7 +15,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.engine import session
 from service_precheck.engine.gate import RESTART_SECONDS
 from service_precheck.engine.state import ExitStatus, Outcome
-from service_precheck.targets.groups import Group, GroupKind, leaves
+from service_precheck.targets.groups import Group, GroupKind
 from tests.discovery.examples import LOGIN, PG, nodes
 from tests.engine.simulated import DOWN, Simulation
 from tests.monitor.running import until
@@ -35,39 +35,33 @@ def outcome(settings: str, target: str, verdict: Verdict, **options: object) -> 
 
 
 @pytest.mark.parametrize("settings", SERVERS)
-def test_it_has_no_default_timeout(settings: str) -> None:
-    """Without the option, the application starts after at most three minutes."""
-    assert outcome(settings, "auto#required", DOWN).opened_by_hand
-    assert outcome(settings, "auto", DOWN).waited <= 181
-
-
-@pytest.mark.parametrize("settings", SERVERS)
 def test_a_timeout_fails_the_gate(settings: str) -> None:
     """Without the option, the same timeout starts the application."""
-    failed = outcome(settings, "auto#login#required#timeout=10m", DOWN)
+    failed = outcome(settings, "auto#required#timeout=10m", DOWN)
     assert failed.status is ExitStatus.TIMED_OUT
     assert failed.waited == pytest.approx(600, abs=1)
-    assert outcome(settings, "auto#login#timeout=10m", DOWN).started_without
+    assert outcome(settings, "auto#timeout=10m", DOWN).started_without
 
 
 @pytest.mark.parametrize("settings", SERVERS)
 @pytest.mark.parametrize(
     ("target", "status"),
     [
-        ("auto#login#required", ExitStatus.RESTART),
-        ("auto#login#required#timeout=10m", ExitStatus.TIMED_OUT),
-        ("auto#login#timeout=10m", ExitStatus.OPEN),
+        ("auto", ExitStatus.RESTART),
+        ("auto#required", ExitStatus.RESTART),
+        ("auto#required#timeout=10m", ExitStatus.TIMED_OUT),
+        ("auto#timeout=10m", ExitStatus.OPEN),
     ],
 )
 def test_a_refused_password(settings: str, target: str, status: ExitStatus) -> None:
-    """Without a timeout, only a restart lets an injected gate read the corrected Secret."""
+    """Without a timeout, only a restart lets a gate read the corrected Secret."""
     ended = outcome(settings, target, REFUSED, is_restarted=True)
     assert ended.status is status
     assert ended.waited >= RESTART_SECONDS
 
 
 @pytest.mark.parametrize("settings", SERVERS)
-@pytest.mark.parametrize("target", ["auto#required", "auto#required#timeout=10m"])
+@pytest.mark.parametrize("target", ["auto", "auto#required", "auto#required#timeout=10m"])
 def test_it_does_not_wait_for_a_mesh(settings: str, target: str) -> None:
     """The proxy may start only after the gate."""
     ended = outcome(settings, target, Verdict(Cause.MESH, "the proxy is not running"))
@@ -81,14 +75,9 @@ def test_it_does_not_wait_for_a_mesh(settings: str, target: str) -> None:
 def test_a_final_failure(cause: Cause, status: ExitStatus) -> None:
     """The server's failure fails the gate. A limit of the gate itself does not."""
     verdict = Verdict(cause, "cannot work", final=True)
-    assert outcome(PG, "auto#login#required", verdict).status is status
-    assert outcome(PG, "auto#login", verdict).started_without
-
-
-def test_it_does_not_imply_a_login() -> None:
-    """Only `#login` sends a password."""
-    (node,) = nodes(PG, "auto#required")
-    assert not any(target.has_credentials() for target in leaves(node))
+    assert outcome(PG, "auto#required", verdict).status is status
+    assert outcome(PG, "auto", verdict).status is status
+    assert outcome(PG, "auto#timeout=1m", verdict).started_without
 
 
 @pytest.mark.parametrize(
@@ -100,12 +89,9 @@ def test_it_does_not_imply_a_login() -> None:
         (["auto#required", "auto#optional"], {"DB_HOST": "db"}, "contradict"),
     ],
 )
-@pytest.mark.parametrize("subcommand", ["check", "explain"])
-def test_no_server_is_an_error(
-    subcommand: str, targets: list[str], variables: dict[str, str], words: str
-) -> None:
+def test_no_server_is_an_error(targets: list[str], variables: dict[str, str], words: str) -> None:
     """The pod would otherwise start at once, and nobody would notice."""
-    done = call(subcommand, *targets, env=variables)
+    done = call("check", *targets, env=variables)
     assert done.status == 2
     assert words in " ".join(done.stderr.split())
 
@@ -116,8 +102,8 @@ def test_no_server_in_the_library() -> None:
         wait("auto#required")
 
 
-@pytest.mark.parametrize("written", ["env(DB_HOST)#role=primary", "db:5432"])
-@pytest.mark.parametrize("target", ["auto#required", "auto#login#required"])
+@pytest.mark.parametrize("written", ["env(DB_HOST)#role=primary", "db:5432#optional"])
+@pytest.mark.parametrize("target", ["auto", "auto#required"])
 def test_a_replaced_server_counts(target: str, written: str) -> None:
     """The README's second step must not turn into an error."""
     assert len(nodes(PG, target, written)) == 1
@@ -133,7 +119,7 @@ def dead() -> Iterator[None]:
 @pytest.mark.slow
 @pytest.mark.usefixtures("dead")
 def test_the_monitor() -> None:
-    """The replica stays unready. With plain `auto`, the status is `warn`."""
+    """The replica stays unready. Without the option, the status is `warn`."""
     with closing(Monitor("auto#required", every=0.1)) as monitor:
         monitor.start()
         until(lambda: all(monitor[name] is False for name in monitor))

@@ -8,16 +8,15 @@ from service_precheck.auto.found_targets import Discovery, discover
 from service_precheck.discovery.servers.search import MAX_TARGETS
 from service_precheck.reading import parse
 from service_precheck.targets import auto
-from service_precheck.targets.common_options import TIMEOUT
-from service_precheck.targets.groups import Group, leaves, may_start_without
+from service_precheck.targets.groups import Group, leaves
 
 POD = ("shop-0", "10.1.0.7")
 
 
 def discovered(lines: str, *targets: str, pod: tuple[str, ...] | None = None) -> Discovery:
-    """Return the result for settings like `A=1 | B=2`."""
+    """Return the anonymous targets for settings like `A=1 | B=2`."""
     pairs = (line.partition("=") for line in lines.split(" | "))
-    written = [parse(text) for text in targets]
+    written = [parse(text) for text in (*targets, "auto#login=false")]
     return discover({name: value for name, _, value in pairs}, auto.merged(written), written, pod)
 
 
@@ -162,11 +161,10 @@ NOT_FOUND = (
 
 @pytest.mark.parametrize("settings", FOUND)
 def test_found(settings: str) -> None:
-    """Each form of an address becomes a target without credentials that cannot fail a start."""
+    """Each form of an address becomes a target without credentials."""
     found = discovered(settings)
     assert names(found) == FOUND[settings]
     for node in found.targets:
-        assert may_start_without(node)
         assert not any(target.has_credentials() or target.user for target in leaves(node))
 
 
@@ -187,26 +185,6 @@ def test_found(settings: str) -> None:
 def test_a_secret_is_not_a_host(word: str, form: str, value: str) -> None:
     """The gate would write it to the log, and send it to the DNS server."""
     assert "tulip7" not in repr(discovered(f"{form.format(word)}={value}")).lower()
-
-
-@pytest.mark.parametrize(
-    ("target", "has_timeout", "expected"),
-    [
-        ("auto", False, [180, 60, 60, 60, 180]),
-        ("auto", True, [None] * 5),
-        ("auto#timeout=2m", False, [120] * 5),
-        ("auto#timeout=2m", True, [120] * 5),
-    ],
-)
-def test_timeouts(target: str, has_timeout: bool, expected: list[int | None]) -> None:
-    """Caches get less time. An overall timeout replaces the defaults, but not the user's choice."""
-    urls = "postgres://db", "redis://kv", "memcached://kv", "sentinel://a;sentinel://b", "amqp://mq"
-    values = {f"URL_{number}": url for number, url in enumerate(urls)}
-    found = discover(
-        values, auto.merged([parse(target)]), (), None, has_timeout=has_timeout
-    ).targets
-    assert [node[TIMEOUT] for node in found] == expected
-    assert [may_start_without(node) for node in found] == list(map(bool, expected))
 
 
 @pytest.mark.parametrize("settings", NOT_FOUND)

@@ -191,7 +191,7 @@ def test_no_doubt(connection: str, others: str) -> None:
 def test_a_tls_option_keeps_the_other_demands(option):
     """It settles only the mode of TLS, as it does beside a URL."""
     bound = f"{PG} | DB_OPTIONS=channel_binding=require&require_auth=scram-sha-256"
-    assert not logins(bound, "auto#login")
+    assert not logins(bound, "auto")
     (target,) = logins(bound, first(bound, option))
     assert "#channel-binding" in str(target)
     assert "#require-auth=scram-sha-256" in str(target)
@@ -239,7 +239,7 @@ def test_the_rest_of_a_file(name, text, reason, tmp_path):
     start = BASE if name.endswith(".properties") else BASE.replace("=", ": ", 1)
     (tmp_path / name).write_text(start + text)
     for others in ((), ("env(spring.datasource.url)",)):
-        (target,) = nodes("A=1", f"auto#login#file={tmp_path / name}", *others)
+        (target,) = nodes("A=1", f"auto#file={tmp_path / name}", *others)
         assert target.has_password() == (not reason)
         assert reason in doubt_in(target)
 
@@ -252,26 +252,26 @@ def test_a_profile_with_another_host(host, logs_in, tmp_path):
     path = tmp_path / "a.properties"
     path.write_text(f"db.url=jdbc:postgresql://db/shop\n%prod.db.url=jdbc:postgresql://{host}/shop")
     for others in ((), ("env(db.url)",)):
-        assert bool(logins(LOGIN, f"auto#login#file={path}", *others)) == logs_in
+        assert bool(logins(LOGIN, f"auto#file={path}", *others)) == logs_in
 
 
 def test_json_with_another_host():
     """It outranks the variable with the address, so the password may be for its host."""
     json = 'CONFIG={"db.url": "postgres://db2/shop"}'
-    assert not logins(f"DB_URL=postgres://db/shop | {LOGIN} | {json}", "auto#login")
-    assert logins(f"DB_URL={SHOP} | {json}", "auto#login")
+    assert not logins(f"DB_URL=postgres://db/shop | {LOGIN} | {json}", "auto")
+    assert logins(f"DB_URL={SHOP} | {json}", "auto")
 
 
 def test_an_option_without_a_value(tmp_path):
     """MySQL's files turn TLS on in this way."""
     (tmp_path / "my.cnf").write_text("[mysql]\nssl-verify-server-cert\n")
-    assert not logins(MYSQL, f"auto#login#file={tmp_path}/my.cnf")
+    assert not logins(MYSQL, f"auto#file={tmp_path}/my.cnf")
 
 
 def test_a_named_variable_follows_a_file(tmp_path):
     """The file's demand has the prefix of the variable."""
     (tmp_path / "a.json").write_text('{"db": {"sslmode": "verify-full"}}')
-    sent = logins(PG, f"auto#login#file={tmp_path}/a.json", "env(DB_HOST)")
+    sent = logins(PG, f"auto#file={tmp_path}/a.json", "env(DB_HOST)")
     assert spelled(sent) == f"{SHOP}#tls=require"
 
 
@@ -320,21 +320,21 @@ def test_a_password_from_an_option() -> None:
 
 def test_a_written_target_hides_no_demand() -> None:
     """These are the targets from the README's third step."""
-    sent = logins(f"{PG} | {STRICT_URL}", "auto#login", "env(DATABASE_URL)#role=primary")
+    sent = logins(f"{PG} | {STRICT_URL}", "auto", "env(DATABASE_URL)#role=primary")
     assert spelled(sent) == f"{SHOP}#tls=require#role=primary"
 
 
 @pytest.mark.parametrize("ignored", ["DATABASE_URL", "db:5432"])
 def test_ignoring_hides_no_demand(ignored: str) -> None:
     """Nor may the password go to the port of MySQL instead."""
-    assert not logins(f"DB_HOST=db | {LOGIN} | {STRICT_URL}", f"auto#login#ignore={ignored}")
+    assert not logins(f"DB_HOST=db | {LOGIN} | {STRICT_URL}", f"auto#ignore={ignored}")
 
 
 def test_auto_takes_the_login_that_meets_all_demands() -> None:
     """It warns only if the other login is for a further database."""
-    (node,) = nodes(f"{PG} | {STRICT_URL}", "auto#login")
+    (node,) = nodes(f"{PG} | {STRICT_URL}", "auto")
     assert spelled(list(leaves(node))) == f"{SHOP}#tls=require"
-    found = nodes(f"{PG} | {URL}2?sslmode=verify-full", "auto#login")
+    found = nodes(f"{PG} | {URL}2?sslmode=verify-full", "auto")
     targets = [target for node in found for target in leaves(node)]
     assert spelled(targets) == f"{SHOP}2#tls=require postgresql://db:5432/"
     assert "DATABASE_URL may demand more" in doubt_in(targets[1])
@@ -367,5 +367,5 @@ def test_too_many_settings_for_one_host() -> None:
 )
 def test_a_named_url_replaces_its_parts(url: str, replaces: bool) -> None:
     """Otherwise, `auto` would wait for a database that the application has yet to create."""
-    found = nodes(f"{PG} | DATABASE_URL={url}", "auto#login", "env(DATABASE_URL)#database=postgres")
+    found = nodes(f"{PG} | DATABASE_URL={url}", "auto", "env(DATABASE_URL)#database=postgres")
     assert len(found) == (1 if replaces else 2)

@@ -402,11 +402,27 @@ def test_status_shows_whether_more_time_would_help(sim: Simulation) -> None:
 
 
 def test_refused_login_backs_off(sim: Simulation) -> None:
-    """After refused logins, the gate doubles its delays from 1 s to 30 s, because servers lock
-    accounts after too many failures."""
+    """Where accounts can lock, the first five logins have the pace of a restarting container."""
     sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
-    sim.run("x://a", timeout=130.0)
-    assert sim.probed["a"] == pytest.approx([0, 1, 3, 7, 15, 31, 61, 91, 121, 129])
+    sim.run("x://a", timeout=230.0)
+    assert sim.probed["a"] == pytest.approx([0, 10, 30, 70, 150, 180, 210])
+
+
+@pytest.mark.parametrize("settings", [{"interval": 1.0, "timeout": 100.0}, {"timeout": 75.0}])
+def test_nothing_hastens_a_lock(sim: Simulation, settings: dict[str, float]) -> None:
+    """Neither an interval nor the last attempt before a deadline does."""
+    sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
+    sim.run("x://a", **settings)
+    assert sim.probed["a"] == pytest.approx([0, 10, 30, 70])
+
+
+def test_an_outage_does_not_reset_the_pace(sim: Simulation) -> None:
+    """The server remembers the refusals, too."""
+    refused = Verdict(Cause.AUTH_REFUSED, "login refused")
+    sim.returns("a", refused, refused, DOWN, refused)
+    sim.run("x://a", timeout=145.0)
+    *_, third, fourth = sim.probed["a"]
+    assert fourth - third == pytest.approx(40)
 
 
 HARMLESS_REFUSAL = Verdict(Cause.AUTH_REFUSED, "login refused", locks_no_account=True)
@@ -433,7 +449,7 @@ def test_retry_in_is_the_pause_after_a_refused_login(sim: Simulation) -> None:
     """The gate looks at the credential files every second, but that is not an attempt."""
     sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * 4, UP)
     sim.run("x://a")
-    assert [call.state.retry_in for call in sim.record.attempts] == [1, 2, 4, 8, None]
+    assert [call.state.retry_in for call in sim.record.attempts] == [10, 20, 40, 80, None]
 
 
 @pytest.mark.parametrize(
@@ -448,27 +464,19 @@ def test_interval_replaces_the_pause_after_a_refused_login(
     sim: Simulation, text: str, interval: float, times: list[int]
 ) -> None:
     """An interval also replaces these pauses, but they last at least a second."""
-    sim.returns("a", *[Verdict(Cause.AUTH_REFUSED, "login refused")] * 4, UP)
+    refused = Verdict(Cause.AUTH_REFUSED, "login refused", locks_no_account=True)
+    sim.returns("a", *[refused] * 4, UP)
     assert sim.run(text, interval=interval).status == ExitStatus.OPEN
     assert sim.probed["a"] == pytest.approx(times)
 
 
 @pytest.mark.parametrize(
-    "down",
-    [
-        Verdict(Cause.AUTH_REFUSED, "login refused"),
-        Verdict(Cause.NO_REPLY, "silent", retry_after=15.0),
-    ],
-)
-@pytest.mark.parametrize(
     ("text", "timeout"),
     [("x://a", 30.0), ("x://a#timeout=30s", None), ("all(x://a, x://b)#timeout=30s", 60.0)],
 )
-def test_last_attempt_before_a_deadline(
-    sim: Simulation, down: Verdict, text: str, timeout: float | None
-) -> None:
+def test_last_attempt_before_a_deadline(sim: Simulation, text: str, timeout: float | None) -> None:
     """The gate does not sleep through a deadline. It makes a last attempt a second before."""
-    sim.up("a", 18.0, down=down)
+    sim.up("a", 18.0, down=Verdict(Cause.NO_REPLY, "silent", retry_after=15.0))
     sim.returns("b", UP)
     assert sim.run(text, timeout=timeout).status == ExitStatus.OPEN
     assert sim.probed["a"][-2:] == pytest.approx([15, 29])
@@ -497,15 +505,15 @@ def test_refused_login_may_be_final(sim: Simulation) -> None:
 def test_new_credentials_are_tried_soon(sim: Simulation, tmp_path: Path) -> None:
     """When a credential file changes, the gate tries the new credentials within a second.
 
-    If the server refuses them too, the delays start at one second again.
+    If the server refuses them too, the delays start at ten seconds again.
     """
     secret = tmp_path / "password"
     secret.write_text("old")
     sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
     sim.at(40.0, lambda: secret.write_text("another"))
-    sim.run(f"x://a#password-file={secret}", timeout=50.0)
-    assert sim.probed["a"] == pytest.approx([0, 1, 3, 7, 15, 31, 40, 41, 43, 47, 49], abs=1.0)
-    assert 40.0 <= sim.probed["a"][6] <= 41.0
+    sim.run(f"x://a#password-file={secret}", timeout=60.0)
+    assert sim.probed["a"] == pytest.approx([0, 10, 30, 40, 50], abs=1.0)
+    assert 40.0 <= sim.probed["a"][3] <= 41.0
 
 
 @pytest.mark.parametrize(

@@ -65,8 +65,8 @@ def test_server_can_demand_a_longer_pause(sim: Simulation) -> None:
 def test_refused_logins_keep_their_own_pauses(sim: Simulation) -> None:
     """After refused logins, the pauses grow whatever `pause` is, because servers lock accounts."""
     sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
-    times = [at for at, _ in verdicts(sim, "x://a", 0.5, 20.0)]
-    assert times == [0.0, 1.0, 3.0, 7.0, 15.0]
+    times = [at for at, _ in verdicts(sim, "x://a", 0.5, 80.0)]
+    assert times == [0.0, 10.0, 30.0, 70.0]
 
 
 def test_watch_repeats_its_last_verdict(sim: Simulation) -> None:

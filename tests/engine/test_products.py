@@ -25,7 +25,7 @@ def closed(port: int) -> Verdict:
     return Verdict(Cause.REFUSED, f"db:{port} refused the connection")
 
 
-def record(script: Script, target: str = "auto#login") -> Record:
+def record(script: Script, target: str = "auto") -> Record:
     """Return what a gate reports in a simulated minute."""
     members = nodes(SETTINGS, target)
 
@@ -37,7 +37,7 @@ def record(script: Script, target: str = "auto#login") -> Record:
     return sim.record
 
 
-@pytest.mark.parametrize("target", ["auto#login", "env(DB_HOST)"])
+@pytest.mark.parametrize("target", ["auto", "env(DB_HOST)"])
 @pytest.mark.parametrize(("own", "product"), [(5432, "PostgreSQL"), (3306, "MySQL")])
 def test_a_start(target: str, own: int, product: str) -> None:
     """There is one line and one hint for each step. Only the first names the other product."""
@@ -87,7 +87,7 @@ def test_a_service_drops_the_connections_to_the_other_port() -> None:
     ("settings", "targets", "names"),
     [
         ("DB_HOST=db", ["auto"], ["db/"]),
-        (f"{SETTINGS} | DB_PORT=7777", ["auto#login"], ["app@db:7777/shop"]),
+        (f"{SETTINGS} | DB_PORT=7777", ["auto"], ["app@db:7777/shop"]),
         (
             f"{SETTINGS} | DB_RO_HOST=db | DB_RO_USER=ro | DB_RO_PASSWORD=pw",
             ["env(DB_HOST)", "env(DB_RO_HOST)"],

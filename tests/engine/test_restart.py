@@ -15,7 +15,7 @@ from service_precheck.report import words
 from service_precheck.targets.groups import leaves
 from tests.engine.simulated import DOWN, UP, Simulation
 
-REFUSED = Verdict(Cause.AUTH_REFUSED, "refuses the login")
+REFUSED = Verdict(Cause.AUTH_REFUSED, "refuses the login", locks_no_account=True)
 TARGET = "x://a#password-env=PASSWORD"
 # The tests open each gate by hand after this many seconds.
 END = 3600.0

@@ -76,7 +76,7 @@ def test_watch_starts_again_after_a_refused_login(sim: Simulation) -> None:
     refused = NotReady(Verdict(Cause.AUTH_REFUSED, "login refused"))
     sim.reports("a", (0.0, DOWN), (10.0, refused), (30.0, UP))
     assert sim.run("w://a").waited == 30.0
-    assert sim.watched == {"a": [0.0, 11.0]}
+    assert sim.watched == {"a": [0.0, 20.0]}
     assert not sim.probed
 
 

@@ -37,7 +37,7 @@ from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.auto import LOGIN, merged
-from service_precheck.targets.groups import leaves, may_start_without
+from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 from tests.fuzz.trees import files_in, unpacked
 
@@ -103,17 +103,14 @@ def settings(data: bytes) -> str:
             shown.append(str(error))
     allowed = {name for service in BACKING_SERVICES for name in service.schemes}
     allowed |= {"tcp", "tls", "http", "https"}
-    own_options = {"timeout", "on-timeout", "tls", "insecure", "srv"}
+    own_options = {"tls", "insecure", "srv"}
     for values, files in inputs:
-        found = discover(values, merged(()), (), None, files=files)
+        found = discover(values, merged(()).with_option(LOGIN, False), (), None, files=files)
         shown += [*found.skipped, *map(str, found.skipped.values())]
-        with_login = merged(()).with_option(LOGIN, True)
-        for node in discover(values, with_login, (), None, files=files).targets:
-            assert may_start_without(node)
+        for node in discover(values, merged(()), (), None, files=files).targets:
             assert all(target.scheme.name not in ("exec", "file") for target in leaves(node))
             shown += [str(node), *(note for target in leaves(node) for note in target.notes)]
         for node in found.targets:
-            assert may_start_without(node)
             for target in leaves(node):
                 assert target.scheme.name in allowed
                 assert own_options.issuperset(dict(target.given))

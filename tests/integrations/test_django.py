@@ -121,19 +121,16 @@ def test_skipped_targets(tmp_path: Path) -> None:
     assert "started without db and env(NO_SUCH_URL)" in done.stderr
 
 
-def test_a_timeout_replaces_those_of_auto(tmp_path: Path) -> None:
+def test_a_timeout_fails_auto(tmp_path: Path) -> None:
     """With `--timeout`, the command fails instead of starting without a server."""
     project = DjangoProject(tmp_path, PRECHECK={"targets": ["auto"]})
     project.append(
         "settings.py",
         """
 import os
-from service_precheck.auto import found_targets
 os.environ["REDIS_HOST"] = "127.0.0.1:1"
-found_targets.CACHE_TIMEOUT_SECONDS = 0.01
 """,
     )
-    assert project.manage("precheck").status == 0
     assert project.manage("precheck", "--timeout=500ms").status == 124
 
 

@@ -316,7 +316,7 @@ def test_auto(run: Run, enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
     assert f"waiting up to 60 s for {server.address}" in done.stdout
 
 
-@pytest.mark.parametrize("target", ["auto#login", "env(REDIS_HOST)"])
+@pytest.mark.parametrize("target", ["auto", "env(REDIS_HOST)"])
 def test_logins(target: str, run: Run, enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
     """The tests do not run while the server refuses the password in the environment."""
     server = enter(Server(say(b"-WRONGPASS invalid username-password pair\r\n")))
@@ -329,11 +329,7 @@ def test_logins(target: str, run: Run, enter: Enter, monkeypatch: pytest.MonkeyP
 
 
 def test_auto_fails_after_the_timeout(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The plugin's timeout replaces those of `auto`, so no test runs without its server."""
+    """No test runs without its server."""
     monkeypatch.setenv("REDIS_HOST", "127.0.0.1:1")
-    impatient = (
-        "from service_precheck.auto import found_targets\n"
-        "found_targets.CACHE_TIMEOUT_SECONDS = 0.01"
-    )
-    done = run(impatient + MANY.format(marker='"auto", timeout=0.5'))
+    done = run(MANY.format(marker='"auto", timeout=0.5'))
     assert "1 passed, 6 errors" in done.stdout

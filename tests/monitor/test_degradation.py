@@ -326,7 +326,6 @@ def test_at_most_one_probe_a_second(app: Application) -> None:
     ("verdict", "pauses"),
     [
         (Verdict(Cause.AUTH_REFUSED, "no", locks_no_account=True), [1, 2, 4, 8, 10]),
-        (Verdict(Cause.AUTH_REFUSED, "no"), [30]),
         (Verdict(Cause.NO_REPLY, "silent", retry_after=60), [10, 10, 60]),
     ],
 )

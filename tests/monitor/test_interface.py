@@ -35,7 +35,7 @@ TARGET = "file:///etc/hostname#name=db"
     [
         (
             Monitor,
-            'no target was given; write Monitor("db:5432"), or set PRECHECK_TARGETS',
+            'no target was given; write Monitor("auto"), or set PRECHECK_TARGETS',
         ),
         (
             lambda: Monitor("reds://cache"),

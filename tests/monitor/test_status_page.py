@@ -24,7 +24,8 @@ def dependency(
     state = leaf(
         name, None if condition == Condition.UP else Cause.REFUSED, optional=name == "cache"
     )
-    return Dependency(state, condition, leaves, *(minute * 60.0,) * 3)
+    urgency = Urgency.WEAK if state.optional else Urgency.REQUIRED
+    return Dependency(state, condition, leaves, *(minute * 60.0,) * 3, urgency=urgency)
 
 
 DB, WEB, CACHE = (

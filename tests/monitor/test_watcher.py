@@ -367,9 +367,9 @@ MAY_LOCK = Verdict(Cause.AUTH_REFUSED, "login refused")
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        ("", [30, 60, 120, 240, 480, 600, 600]),
-        ("#interval=2s", [30, 60, 120, 240, 480, 600, 600]),
-        ("#interval=100s", [100, 100, 120, 240, 480, 600, 600]),
+        ("", [600, 600, 600]),
+        ("#interval=2s", [600, 600, 600]),
+        ("#interval=700s", [700, 700]),
     ],
 )
 def test_pauses_after_a_rotation(sim: Simulation, options: str, expected: list[int]) -> None:
@@ -383,8 +383,8 @@ def test_pauses_after_a_rotation(sim: Simulation, options: str, expected: list[i
 def test_a_login_that_has_never_worked(sim: Simulation) -> None:
     """Its user may be about to be created, and the replica is unready until then."""
     sim.returns("a", MAY_LOCK)
-    Watched(sim, "x://a").run(40.0)
-    assert sim.probed["a"] == pytest.approx([0, 1, 3, 7, 15, 25, 35])
+    Watched(sim, "x://a").run(215.0)
+    assert sim.probed["a"] == pytest.approx([0, 10, 30, 70, 150, 180, 210])
 
 
 def test_status_after_a_rotation(sim: Simulation) -> None:
@@ -395,7 +395,7 @@ def test_status_after_a_rotation(sim: Simulation) -> None:
     assert watched.conditions == [(0, "up"), (10, "doubtful"), (40, "down")]
     assert health.status == Status.WARN
     assert health.dependencies[0].cause == Cause.AUTH_REFUSED
-    assert health.dependencies[0].failures == ((Cause.AUTH_REFUSED, 5),)
+    assert health.dependencies[0].failures == ((Cause.AUTH_REFUSED, 2),)
 
 
 def test_a_refusal_does_not_expire_while_the_threads_are_busy(sim: Simulation) -> None:
@@ -406,28 +406,29 @@ def test_a_refusal_does_not_expire_while_the_threads_are_busy(sim: Simulation) -
 
 
 def test_a_password_file_that_changes_after_a_rotation(sim: Simulation, tmp_path: Path) -> None:
-    """The watcher tries it at once. If the server refuses it, too, the pauses start at 30 s."""
+    """The watcher tries it at once. If the server refuses it, too, the pause starts again."""
     password = tmp_path / "password"
     password.write_text("old")
     sim.returns("a", ACCEPTED, MAY_LOCK)
     sim.at(299.5, lambda: password.write_text("another"))
     Watched(sim, f"x://a#password-file={password}").run(400.0)
-    assert sim.probed["a"] == pytest.approx([0, 10, 40, 100, 220, 300, 330, 390])
+    assert sim.probed["a"] == pytest.approx([0, 10, 300])
 
 
 def test_a_takeover_after_a_rotation(sim: Simulation) -> None:
-    """The next worker knows that the login has worked, so it does not retry quickly."""
+    """The next worker knows that the login has worked, so it continues the pause."""
     sim.returns("a", ACCEPTED, MAY_LOCK)
-    before = Watched(sim, "x://a").run(50.0)
-    Watched(sim, "x://a", before=before).run(150.0)
-    assert sim.probed["a"] == pytest.approx([0, 10, 40, 50, 80, 140])
+    before = Watched(sim, "x://a").run(20.0)
+    health = Watched(sim, "x://a", before=before).run(500.0).at(sim.now)
+    assert sim.probed["a"] == pytest.approx([0, 10])
+    assert health.dependencies[0].condition == Condition.DOWN
 
 
 def test_a_refused_login_keeps_the_pause_that_its_probe_requires(sim: Simulation) -> None:
     """MySQL counts a login that needs a forbidden key as failed, even with the right password."""
     sim.returns("a", Verdict(Cause.AUTH_REFUSED, "needs the key", retry_after=30.0))
-    Watched(sim, "x://a").run(100.0)
-    assert sim.probed["a"] == pytest.approx([0, 30, 60, 90])
+    Watched(sim, "x://a").run(220.0)
+    assert sim.probed["a"] == pytest.approx([0, 30, 60, 100, 180, 210])
 
 
 def test_watch(sim: Simulation) -> None:

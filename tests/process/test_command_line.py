@@ -270,11 +270,10 @@ def test_a_missing_variable_is_an_error(
 
 @pytest.mark.slow
 def test_no_targets_at_all(tmp_path: Path) -> None:
-    """Without any targets, the exit status is 2. The output lists all places where the gate has
-    looked for targets."""
+    """Without a server or a target, the exit status is 2. The output lists the empty lists."""
     done = run()
-    assert (done.status, "there is no target in the command line" in done.stderr) == (2, True)
-    assert "auto#login -- COMMAND" in run("--", "my-app").stderr
+    assert done.status == 2
+    assert "auto found no database" in done.stderr
     empty = tmp_path / "targets"
     empty.write_text("# nothing yet\n\n")
     done = run("--from", str(empty), "--from", "-", env={"PRECHECK_TARGETS": " "})

@@ -95,7 +95,7 @@ def opens(text: str, ask: Ask) -> bool:
 def outcome(url: str, **variables: str) -> str:
     """Return the cause, "skipped" or "logged in". Each form of target must have the same."""
     outcomes = set()
-    for target in ("auto#login", "env(DATABASE_URL)", url):
+    for target in ("auto", "env(DATABASE_URL)", url):
         verdict = ask_with(target, DATABASE_URL=url, **variables)
         outcomes.add(verdict.cause or ("skipped" if verdict.login_unchecked else "logged in"))
     (only,) = outcomes

@@ -55,7 +55,7 @@ def test_the_log() -> None:
 
     lines = [line for line in written(report, Gate(GUESS, waited=30)) if "anyway" in line]
     assert lines == [
-        "note: the application starts anyway in 2 min 30 s; to prevent that, add #required to auto",
+        "note: the application starts anyway in 2 min 30 s; to prevent that, write auto#required",
         "still waiting after 30 s; the application starts anyway in 2 min 30 s:",
     ]
 

@@ -16,6 +16,7 @@ from harness.builders import (
     workload,
 )
 from harness.process import call
+from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.needs.edges import wait_edges
 from tests.stack.inputs.trees import manifest
@@ -33,7 +34,12 @@ def client(variables: Json, targets: str = "auto", base: Json | None = None) -> 
     ("variables", "targets", "expected"),
     [
         ({"DB_HOST": "db"}, "auto", []),
-        ({"PGHOST": "db"}, "auto", ["warning port"]),
+        ({"PGHOST": "db"}, "auto", ["error port"]),
+        ({"PGHOST": "db"}, "auto#timeout=3m", ["warning port"]),
+        ({"PGHOST": "db"}, "auto#optional", ["warning port"]),
+        ({"PGHOST": "db", "PGUSER": "app", "PGPASSWORD": "pw"}, "auto\ndb:5432", ["error port"]),
+        ({"MEMCACHED_HOST": "db"}, "auto", ["warning port"]),
+        ({"MEMCACHED_HOST": "db"}, "auto#required", ["error port"]),
         ({"PGHOST": "db"}, "auto#required", ["error port"]),
         ({"DB_HOST": "db"}, "auto#required", []),
         ({"PGHOST": "db", "PGPORT": HIDDEN}, "auto", []),
@@ -43,13 +49,13 @@ def client(variables: Json, targets: str = "auto", base: Json | None = None) -> 
         ({}, "auto#ingore=A", ["error target"]),
         (
             {"DB_HOST": "old", "DB_USER": "app", "DB_PASSWORD": HIDDEN},
-            "auto#login",
+            "auto",
             ["warning missing"],
         ),
     ],
 )
 def test_rules(variables: Json, targets: str, expected: list[str]) -> None:
-    """A guess only delays a start, so its problems are warnings, unless it is `#required`."""
+    """A problem with a server of `auto` is an error, unless the pod starts without that server."""
     assert verdicts(client(variables, targets), *SERVERS) == expected
 
 
@@ -83,18 +89,92 @@ def test_a_gate_with_a_timeout(target: str, is_limited: bool) -> None:
     assert [edge.is_limited for edge in edges] == [is_limited]
 
 
-def test_a_cycle() -> None:
-    """The hook would wait for three minutes in each installation."""
-    hook = client({"DB_HOST": "db"}, base=workload("keys", kind="Job", hook="pre-install"))
-    (finding,) = findings(graph_of(hook, *SERVERS))
-    assert (finding.level, finding.rule) == ("warning", "cycle")
-    assert finding.remedy.endswith("add #ignore=DB_HOST to auto")
+@pytest.mark.parametrize(
+    "gate",
+    [
+        {"image": "service-precheck"},
+        {"image": "shop", "command": ["precheck", "--", "shop"]},
+        {"image": "shop", "command": ["precheck", "check"]},
+    ],
+)
+def test_a_gate_without_a_target(gate: Json) -> None:
+    """It waits for `auto`."""
+    gate = gate | {"name": "gate", "env": [{"name": "DB_URL", "value": "postgres://db"}]}
+    assert verdicts(with_pod(workload("web"), initContainers=[gate]), *SERVERS) == ["error port"]
 
 
-def test_a_required_cycle() -> None:
-    """The hook would wait for ever."""
+def test_a_port_that_a_secret_may_set() -> None:
+    """`envFrom` may add PGPORT, so the default port proves nothing."""
+    web = client({"PGHOST": "db"})
+    web["spec"]["template"]["spec"]["containers"][0]["envFrom"] = [{"secretRef": {"name": "a"}}]
+    assert verdicts(web, *SERVERS) == ["warning port"]
+
+
+@pytest.mark.parametrize(
+    ("variables", "level"),
+    [
+        ({"REDIS_URL": "redis://cahce"}, "error"),
+        ({"REDIS_URL": "redis://cahce", "DB_HOST": "db"}, "warning"),
+        ({"REDIS_URL": "redis://cahce", "DATABASE_URL": HIDDEN}, "warning"),
+        ({"REDIS_URL": "redis://:pw@cahce", "DB_HOST": "db"}, "error"),
+        ({"REDIS_HOST": "cahce", "REDIS_PASSWORD": HIDDEN, "DB_HOST": "db"}, "error"),
+        ({"REDIS_URL": {"secretKeyRef": {"name": "kv", "key": "url"}}, "DB_HOST": "db"}, "error"),
+    ],
+)
+def test_a_misspelled_host(variables: Json, level: str) -> None:
+    """The gate takes it for a leftover only if it has no password, and another server works."""
+    cache = (workload("cache"), service("cache", ports=[{"port": 6379}]))
+    secret = manifest("Secret", "kv", stringData={"url": "redis://:pw@cahce"})
+    assert verdicts(client(variables), secret, *cache, *SERVERS) == [f"{level} missing"]
+
+
+@pytest.mark.parametrize(
+    ("variables", "targets", "level"),
+    [
+        ({}, "auto", "error"),
+        ({}, "auto#timeout=3m", "warning"),
+        ({"REDIS_URL": "redis://kv.example.com"}, "auto", "warning"),
+        ({"REDIS_URL": "redis://kv.example.com"}, "auto#required", "error"),
+        ({"REDIS_URL": "redis://kv.example.com", "DB_PASSWORD": HIDDEN}, "auto", "error"),
+    ],
+)
+def test_a_hook_before_its_database(variables: Json, targets: str, level: str) -> None:
+    """The hook waits for ever, unless its gate skips the host, which does not exist yet."""
     hook = workload("keys", kind="Job", hook="pre-install")
-    assert verdicts(client({"DB_HOST": "db"}, "auto#required", hook), *SERVERS) == ["error cycle"]
+    startup = graph_of(client({"DB_HOST": "db"} | variables, targets, hook), *SERVERS)
+    (finding,) = findings(startup)
+    assert (finding.level, finding.rule) == (level, "cycle")
+    assert finding.remedy.endswith("add the target auto#ignore=DB_HOST")
+    assert bool(Graph(startup.stack).blocked) == (level == "error")
+
+
+@pytest.mark.parametrize(
+    ("name", "level"), [("REDIS_HOST", "error"), ("MEMCACHED_HOST", "warning")]
+)
+def test_a_server_that_waits_for_its_client(name: str, level: str) -> None:
+    """A cluster IP resolves all the time, so only Memcached ends this cycle."""
+    cache = (workload("kv", "web:80"), service("kv", ports=[{"port": 6379}, {"port": 11211}]))
+    web = client({name: "kv", "DB_HOST": "db"})
+    assert verdicts(web, service("web"), *cache, *SERVERS) == [f"{level} cycle"]
+
+
+def test_the_start_order() -> None:
+    """A pod starts after its servers, even after one that its gate could skip."""
+    web = client({"DB_HOST": "db", "REDIS_HOST": "kv"})
+    cache = (workload("kv", "db:3306"), service("kv", clusterIP="None", ports=[{"port": 6379}]))
+    waves = Graph(graph_of(web, *cache, *SERVERS).stack).waves
+    assert [[item.name for item in wave] for wave in waves] == [["db"], ["kv"], ["web"]]
+
+
+@pytest.mark.parametrize(
+    ("kind", "remedy"), [("Deployment", "remove --timeout"), ("DaemonSet", "raise --timeout to 5m")]
+)
+def test_a_short_timeout(kind: str, remedy: str) -> None:
+    """Only the gate of a DaemonSet needs a timeout to read a corrected Secret."""
+    (finding,) = findings(
+        graph_of(workload("web", "--timeout=30s", "db:3306", kind=kind), *SERVERS)
+    )
+    assert finding.remedy == remedy
 
 
 @pytest.mark.parametrize(("allowed", "expected"), [("web", []), ("other", ["warning port"])])

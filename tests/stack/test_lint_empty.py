@@ -1,4 +1,4 @@
-"""`lint` warns about a gate that waits for nothing, although its pod uses a backing service."""
+"""`lint` names the targets for a gate that finds no server, although its pod uses one."""
 
 import pytest
 
@@ -20,7 +20,7 @@ def app(base: Json, *args: str, **variables: object) -> Json:
     return with_pod(base, containers=[container | {"args": list(args)}])
 
 
-def worker(targets: str = "auto#login", **variables: object) -> Json:
+def worker(targets: str = "auto", **variables: object) -> Json:
     """Return an annotated workload that names its broker only in an argument."""
     return annotated(app(workload("web"), "--broker", URL, **variables), targets)
 
@@ -29,16 +29,25 @@ def secret(value: str) -> Json:
     return manifest("Secret", "login", stringData={"value": value})
 
 
-def warnings(*manifests: Json) -> list[Finding]:
+def reports(*manifests: Json) -> list[Finding]:
     return [finding for finding in findings(graph_of(*manifests)) if finding.rule is Rule.EMPTY]
 
 
 def test_an_argument() -> None:
-    """The warning names the server and a target that ends it, but not the password."""
-    (finding,) = warnings(worker(), *BROKER)
+    """The error names the server and a target that ends it, but not the password."""
+    (finding,) = reports(worker(), *BROKER)
     assert "mq (argument --broker)" in finding.problem
     assert finding.remedy == "add mq:5672 to the annotation service-precheck/wait-for"
-    assert verdicts(worker("auto#login\nmq:5672"), *BROKER) == []
+    assert verdicts(worker(), *BROKER) == ["error empty"]
+    assert verdicts(worker("auto\nmq:5672"), *BROKER) == []
+
+
+@pytest.mark.parametrize(
+    "web", [worker("auto#timeout=1m"), worker(DATABASE_URL="sqlite:///shop.db")]
+)
+def test_a_gate_that_opens_with_a_note(web: Json) -> None:
+    """It does not exit, so the unchecked broker is only a warning."""
+    assert verdicts(web, *BROKER) == ["warning empty"]
 
 
 @pytest.mark.parametrize(
@@ -52,13 +61,13 @@ def test_an_argument() -> None:
 )
 def test_a_gate_without_the_variables(variables: Json, target: str) -> None:
     """It can get the variables, or a target. A port from a Secret may be a password."""
-    web = app(workload("web", "auto#login"), **variables)
-    (finding,) = warnings(web, secret("amqp://mq:123"))
+    web = app(workload("web", "auto"), **variables)
+    (finding,) = reports(web, secret("amqp://mq:123"))
     copy = "copy env and envFrom from main to gate"
     assert finding.remedy == f"{copy}, or add {target} to the args of gate"
 
 
-@pytest.mark.parametrize("targets", ["auto#required", "auto#login#required\nmq:5672"])
+@pytest.mark.parametrize("targets", ["auto#required", "auto#required\nmq:5672"])
 def test_a_required_server(targets: str) -> None:
     """The gate would exit with status 2, even beside other targets."""
     assert verdicts(worker(targets), *BROKER) == ["error empty"]
@@ -67,7 +76,7 @@ def test_a_required_server(targets: str) -> None:
     assert verdicts(worker(targets, DB_HOST="${db_host}"), *BROKER) == []
     opened = worker(targets)
     opened["spec"]["template"]["metadata"]["annotations"][OPEN] = "incident"
-    assert warnings(opened, *BROKER) == []
+    assert reports(opened, *BROKER) == []
 
 
 def test_contradicting_lines() -> None:
@@ -78,15 +87,16 @@ def test_contradicting_lines() -> None:
 
 def test_an_address_in_a_secret_that_lint_cannot_see() -> None:
     """The gate itself has no variables, so it certainly waits for nothing."""
-    (finding,) = warnings(app(workload("web", "auto#login"), DATABASE_URL=FROM_SECRET))
+    (finding,) = reports(app(workload("web", "auto"), DATABASE_URL=FROM_SECRET))
     assert finding.problem.endswith("main has DATABASE_URL")
-    assert warnings(app(workload("web", "auto#login"), API_URL=FROM_SECRET)) == []
+    (finding,) = reports(app(workload("web", "auto"), API_URL=FROM_SECRET))
+    assert "API_URL" not in finding.problem
 
 
 def test_the_members_of_a_cluster() -> None:
     """The target is their Service, because a single member is down during each upgrade."""
     web = annotated(app(workload("web"), "--zookeeper=zk-0.zk:2181,zk-1.zk:2181"), "auto")
-    (finding,) = warnings(web, service("zk", clusterIP="None", ports=[{"port": 2181}]))
+    (finding,) = reports(web, service("zk", clusterIP="None", ports=[{"port": 2181}]))
     assert finding.remedy.startswith("add zk:2181 to")
 
 
@@ -94,14 +104,14 @@ def test_the_members_of_a_cluster() -> None:
 def test_the_component(targets: str, count: int) -> None:
     """It adds a gate even without targets, but `off` is the user's decision."""
     gate = {"name": COMPONENT_GATE, "image": "service-precheck", "args": [ARGUMENT]}
-    assert len(warnings(with_pod(worker(targets), initContainers=[gate]), *BROKER)) == count
+    assert len(reports(with_pod(worker(targets), initContainers=[gate]), *BROKER)) == count
 
 
 def test_values_that_lint_can_see() -> None:
     """Neither a password from a Secret in the input nor the pod's name hides a server."""
     web = worker(TOKEN=FROM_SECRET, POD_NAME={"fieldRef": {"fieldPath": "metadata.name"}})
-    assert warnings(web, secret("hunter2"), *BROKER)
-    assert warnings(worker(REDIS_PASSWORD=FROM_SECRET), secret(""), *BROKER)
+    assert reports(web, secret("hunter2"), *BROKER)
+    assert reports(worker(REDIS_PASSWORD=FROM_SECRET), secret(""), *BROKER)
 
 
 @pytest.mark.parametrize(
@@ -114,33 +124,33 @@ def test_values_that_lint_can_see() -> None:
         worker("auto#optional"),
         worker("auto#ignore=mq", BROKER_URL=URL),
         annotated(app(workload("web"), AMQP_HOST="mq", AMQP_ENABLED="false"), "auto"),
-        app(workload("web", "auto"), REDIS_URL=FROM_SECRET, REDIS_ENABLED="false"),
-        app(workload("web", "auto"), AMQP_HOST="mq", AMQP_ENABLED="false"),
-        annotated(app(workload("web"), API_URL="http://api:8080"), "auto"),
-        annotated(app(workload("web"), "amqp://mq:5673"), "auto"),
+        app(workload("web", "auto#timeout=1m"), REDIS_URL=FROM_SECRET, REDIS_ENABLED="false"),
+        app(workload("web", "auto#timeout=1m"), AMQP_HOST="mq", AMQP_ENABLED="false"),
+        annotated(app(workload("web"), API_URL="http://api:8080"), "auto#timeout=1m"),
+        annotated(app(workload("web"), "amqp://mq:5673"), "auto#timeout=1m"),
     ],
 )
-def test_no_warning(web: Json) -> None:
+def test_no_finding(web: Json) -> None:
     """The gate may find a server, the user does not want to wait, or no target would work."""
-    assert warnings(web, *BROKER) == []
+    assert reports(web, *BROKER) == []
 
 
 def test_variables_from_a_secret() -> None:
     """`envFrom` hides its variables unless the input has the Secret."""
     web = worker()
     web["spec"]["template"]["spec"]["containers"][0]["envFrom"] = [{"secretRef": {"name": "login"}}]
-    assert warnings(web, *BROKER) == []
-    assert warnings(web, secret("hunter2"), *BROKER)
+    assert reports(web, *BROKER) == []
+    assert reports(web, secret("hunter2"), *BROKER)
 
 
 def test_an_open_gate_and_a_monitor() -> None:
     """Neither is meant to wait."""
     opened = worker()
     opened["spec"]["template"]["metadata"]["annotations"][OPEN] = "incident"
-    assert warnings(opened, *BROKER) == []
+    assert reports(opened, *BROKER) == []
     monitor = {"name": "monitor", "image": "service-precheck", "restartPolicy": "Always"}
     sidecars = [monitor | {"command": ["precheck", "monitor", "auto"]}]
-    assert warnings(with_pod(app(workload("web"), URL), initContainers=sidecars), *BROKER) == []
+    assert reports(with_pod(app(workload("web"), URL), initContainers=sidecars), *BROKER) == []
 
 
 @pytest.mark.parametrize(
@@ -154,5 +164,6 @@ def test_an_open_gate_and_a_monitor() -> None:
     ids=["itself", "waits", "peers", "hook"],
 )
 def test_a_server_that_leads_back(manifests: list[Json]) -> None:
-    """A wait for it would never end."""
-    assert warnings(*manifests, service("web"), service("auth")) == []
+    """A wait for it would never end, so the remedy does not name it."""
+    (finding,) = reports(*manifests, service("web"), service("auth"))
+    assert "mq" not in finding.remedy

@@ -8,6 +8,7 @@ import pytest
 
 from harness.builders import Json, annotated, workload
 from service_precheck.arguments import WAIT_FOR
+from service_precheck.auto.one_minute import SkipReason
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.report.termination import TerminationLog
@@ -76,6 +77,15 @@ def test_why_mentions_a_skipped_server(tmp_path: Path, skips: bool) -> None:
     gate["state"]["terminated"].update(message=message, finishedAt=ago(snapshot, 3 * 3600))
     notes = expect(snapshot, "shop", UP).notes
     assert ("started 3 h ago without redis://cache:6379 (refused)" in notes) == skips
+
+
+def test_why_gives_the_reason_for_a_skip(tmp_path: Path) -> None:
+    """The gate has had no timeout, so the note says why it went on."""
+    snapshot = Snapshot.of("all-is-up")
+    (gate,) = snapshot.manifest("Pod", "shop")["status"]["initContainerStatuses"]
+    leftover = CACHE.replace(skip_reason=SkipReason.LEFTOVER)
+    gate["state"]["terminated"]["message"] = result(tmp_path, leftover)
+    assert f"skipped because {SkipReason.LEFTOVER}" in expect(snapshot, "shop", UP).notes
 
 
 def pod(

@@ -74,9 +74,9 @@ def test_only_harmless_text_is_repeated(text: str, shown: str) -> None:
     ("text", "shown"),
     [
         ("auto#logn", "auto#logn"),
-        ("auto#login#ignore=db:5432#timeout=soon", "auto#login#ignore=db:5432#timeout=soon"),
+        ("auto#ignore=db:5432#timeout=soon", "auto#ignore=db:5432#timeout=soon"),
         ("env(URL)#role=env(ROLE)#password-env=PW", "env(URL)#role=env(ROLE)#password-env=PW"),
-        ("auto#login#nosuch=tulip", "auto#login#nosuch=***"),
+        ("auto#nosuch=tulip", "auto#nosuch=***"),
         ("auto#tulip7", "auto#***"),
         ("auto#ignore=redis://app:12#tulip@cache", "auto#ignore=***"),
         ("env(URL)#password=a#tulip", "env(URL)#password=***"),

@@ -12,7 +12,7 @@ spec:
     helm:
       valuesObject:
         podAnnotations:
-          service-precheck/wait-for: auto#login
+          service-precheck/wait-for: auto
   destination: {server: "https://kubernetes.default.svc", namespace: shop}
   syncPolicy:
     automated: {prune: true, selfHeal: true}

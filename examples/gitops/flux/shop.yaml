@@ -25,4 +25,4 @@ spec:
                 template:
                   metadata:
                     annotations:
-                      service-precheck/wait-for: auto#login
+                      service-precheck/wait-for: auto

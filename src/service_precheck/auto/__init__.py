@@ -6,7 +6,14 @@
 | `files` | reads the files that `#file=` names |
 | `found_targets` | builds the servers' targets, with the options of `auto` |
 | `login_targets` | decides whether a server gets the password, and builds the targets for that |
-| `warnings` | explains a login that the gate does not check |
-| `login_probe` | probes such a target; the engine calls only this module |
-| `anonymous_probe` | probes a server without credentials |
+| `written_targets` | decides what the user's own targets replace |
+| `host_lists` | decides whether a list of hosts replaces a variable with one of them |
+| `writers` | decides whether the application writes to a server |
+| `rejections` | decides whether the findings are an error |
+| `monitored`, `lockouts` | adapt the targets to the monitor |
+| `warnings`, `hints` | explain a login that the gate does not check, and the ways out of a wait |
+| `login_probe` | probes such a target |
+| `anonymous_probe`, `anonymous_targets` | probe a server without credentials |
+| `ports` | gives a written `HOST:PORT` that probe, too |
+| `one_minute` | lists the states in which the gate goes on without a server |
 """

@@ -1,4 +1,4 @@
-"""Probe a target that `auto` has guessed. It waits only on evidence that the server is not ready.
+"""Probe a target whose protocol is a guess. It waits only on evidence that the server is not ready.
 
 The guess lacks the application's credentials and certificates, and may even have the wrong
 protocol. So a server that rejects our request counts as ready, unless it would reject any request
@@ -24,7 +24,7 @@ import re
 from contextlib import suppress
 from enum import Enum, auto
 
-from service_precheck.core.causes import FIRST_STEPS, TLS_CAUSES, Cause
+from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready, requires_login
@@ -40,18 +40,20 @@ from service_precheck.targets.options.readiness import SRV
 from service_precheck.targets.options.security import INSECURE, NO_LOGIN
 from service_precheck.targets.target import SECOND_TRY_SECONDS, Target
 
-from .found_targets import ignoring, over_tls
+from .anonymous_targets import over_tls
 
 # MySQL looks up the client's name before it sends its greeting.
 GREETING_SECONDS = 1.0
 # A server of the right kind rejects a client without credentials in one of these ways.
 NEEDS_LOGIN = (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN)
 # A working server may give these replies to a stranger.
-_REJECTIONS = TLS_CAUSES | {
+_REJECTIONS = (TLS_CAUSES - {Cause.TLS_PLAINTEXT}) | {
     *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.UNSUPPORTED, Cause.FAILED),
     *(Cause.PROTOCOL, Cause.REDIRECT, Cause.UNEXPECTED_STATUS, Cause.UNEXPECTED_BODY),
-    *(Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT, Cause.READ_ONLY, Cause.ALARM),
+    *(Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT),
 }
+_REJECTED_WRITES = (Cause.READ_ONLY, Cause.ALARM)
+_OF_KNOWN_PROTOCOL = (Cause.FORBIDDEN, Cause.NOT_READY, *_REJECTED_WRITES)
 # These first bytes do not depend on who asks: an error in place of MySQL's greeting, as for a
 # blocked address, Redis' protected mode, and a proxy without a server.
 _MYSQL_ERROR = rb"(?s:..\0\0\xff..)(?=[ -~]{9})"
@@ -95,25 +97,16 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if verdict.ready:
         return verdict
     is_outage = _has_received(attempt, _OUTAGE)
-    if verdict.cause in _REJECTIONS and attempt.accepted and not is_outage:
+    is_harmless = verdict.cause in _REJECTED_WRITES and not target.expects_writes
+    if (verdict.cause in _REJECTIONS or is_harmless) and attempt.accepted and not is_outage:
         seen = f"{attempt.accepted[0]} answers ({verdict.seen})"
         if verdict.cause is Cause.AUTH_REQUIRED:
             seen = f"{attempt.accepted[0]} requires authentication ({NO_LOGIN})"
         is_required = verdict.cause in NEEDS_LOGIN
         return Verdict(None, seen, retry_after=verdict.retry_after, login_required=is_required)
     # The hints about other replies assume that the user has chosen the protocol.
-    keeps_hint = not attempt.accepted or verdict.cause in (Cause.FORBIDDEN, Cause.NOT_READY)
-    return with_way_out(target, verdict if keeps_hint else verdict.replace(hint=""))
-
-
-def with_way_out(target: Target, verdict: Verdict) -> Verdict:
-    """Return a verdict whose hint ends with the way to drop the target, if `auto` has found it."""
-    if not target.found_in or verdict.cause is None:
-        return verdict
-    remedy = verdict.hint or FIRST_STEPS.get(verdict.cause, f"run `precheck help {verdict.cause}`")
-    return verdict.replace(
-        hint=f"{remedy}; if the application does not use this server, {ignoring(target)}"
-    )
+    keeps_hint = not attempt.accepted or verdict.cause in _OF_KNOWN_PROTOCOL
+    return verdict if keeps_hint or verdict.awaits_cluster else verdict.replace(hint="")
 
 
 def _look(target: Target, attempt: Attempt) -> Verdict:

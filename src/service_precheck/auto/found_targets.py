@@ -1,51 +1,39 @@
 """Build the targets for the servers that `discovery` finds, with the options of `auto`."""
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from functools import partial
 from typing import NamedTuple
 
-from service_precheck.catalogue.lookup import service_named
 from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
 from service_precheck.core.file_settings import NO_FILES, FileSettings
-from service_precheck.discovery.for_auto import logins_for, parts_of
+from service_precheck.core.secret_names import is_probably_secret
+from service_precheck.discovery.for_auto import MAX_SETTINGS, logins_for
 from service_precheck.discovery.logins.connection import Server, has_login
-from service_precheck.discovery.servers.addresses import (
-    Address,
-    LoginReplaced,
-    Place,
-    Replaced,
-    Skip,
-)
+from service_precheck.discovery.servers.addresses import Local, Replaced, Skip, Unneeded
 from service_precheck.discovery.servers.index import ServerIndex
-from service_precheck.discovery.servers.search import Guess, search
+from service_precheck.discovery.servers.search import REPLACED, Guess, is_loopback, search
 from service_precheck.discovery.settings.names import key_named
 from service_precheck.discovery.settings.values import Settings, shown
 from service_precheck.discovery.tls_doubts.same_server import Mentions
-from service_precheck.net.addresses import one_spelling
 from service_precheck.targets.auto import IGNORE, LOGIN, REQUIRED
 from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.common_options import INTERVAL, ON_TIMEOUT, OPTIONAL, TIMEOUT
 from service_precheck.targets.groups import Node, is_auto, leaves, map_leaves
-from service_precheck.targets.inference import NoLogin
+from service_precheck.targets.inference import Use
 from service_precheck.targets.option import Given
-from service_precheck.targets.spelling import quoted
 from service_precheck.targets.syntax.template import Phrase, TargetTemplate
 from service_precheck.targets.target import Target
 
-from . import login_targets, warnings
-
-# With more settings for one server, the advice names its host instead.
-MAX_NAMED_SETTINGS = 3
-# By default, start without a server after this many seconds. Many applications work without their
-# cache. For the others, giving up early costs only the restarts that they have without a gate.
-TIMEOUT_SECONDS = 180.0
-CACHE_TIMEOUT_SECONDS = 60.0
+from . import lockouts, login_targets, warnings
+from .host_lists import LISTED, is_listed
+from .writers import writes_to
+from .written_targets import places_of, replaced_by, with_doubt_from
 
 
 class Discovery(NamedTuple):
-    """The result for `auto`. Without `#login`, it contains only hosts and ports.
+    """The result for `auto`. With `#login=false`, it contains only hosts and ports.
 
     targets: a target or an `any` group for each server. `Target.found_in` has the evidence.
     skipped: the reason for each setting that seems to be about a server, but yields no target.
@@ -70,125 +58,92 @@ def discover(
     pod: Collection[str] | None,
     *,
     files: FileSettings = NO_FILES,
-    has_timeout: bool = False,
+    in_container: bool = False,
+    spares_accounts: bool = False,
 ) -> Discovery:
     """Return the targets for the backing services in some settings. This raises no errors.
 
     `auto` has the user's options, and the `written` targets replace the guesses for their servers.
     `pod` contains the name and the addresses of the application's pod, or is None outside a pod.
     `files` has the settings from `#file=`, which the variables replace.
-    `has_timeout` means that the whole wait has a timeout, which replaces the default ones.
+    `in_container` is True in a container outside a pod.
+    With `spares_accounts`, no target logs in where refusals can lock the account.
     """
     settings = Settings(environment, files)
     mentions = Mentions(ServerIndex(settings), settings.exact)
-    targets = [leaf for node in written if not is_auto(node) for leaf in leaves(node)]
-    explicit = {part for target in targets for part in _replaced_by(target, auto, mentions)}
-    found = search(mentions.index, auto[IGNORE], explicit, pod)
+    own = [node for node in written if not is_auto(node)]
+    replaced = {part for node in own for part in replaced_by(node, auto, mentions)}
+    targets = [target for node in own for target in leaves(node)]
+    guesses, skipped = search(mentions.index, auto[IGNORE], replaced, pod)
+    for member in [guess for guess in guesses if is_listed(guess, guesses, mentions)]:
+        guesses.remove(member)
+        skipped |= dict.fromkeys(map(shown, member.settings), Unneeded(LISTED))
     nodes = []
-    for guess in found.guesses:
-        servers = logins_for(mentions, guess) if auto[LOGIN] else []
-        built = [(share, _with_login(server, settings)) for share, server in servers]
-        if not built:
-            no_login = _no_login(guess, auto, mentions)
-            built = [(guess, login_targets.without_login(guess.addresses, no_login))]
+    for guess in guesses:
+        logins = logins_for(mentions, guess, guesses) if auto[LOGIN] else []
+        same = [target for target in targets if not guess.places.isdisjoint(places_of(target))]
+        if same and not logins:
+            skipped |= dict.fromkeys(map(shown, guess.settings), Replaced(REPLACED))
+            continue
+        logins = [(share, with_doubt_from(same, server)) for share, server in logins]
+        built = _built(guess, logins, auto, mentions, spares_accounts=spares_accounts)
+        use = Use(
+            has_other_user=len({server.connections[0].user for _, server in logins}) > 1,
+            has_one_minute_rule=not auto[REQUIRED],
+            may_be_leftover=not _has_password(guess, mentions),
+            has_local_server=any(isinstance(reason, Local) for reason in skipped.values()),
+            is_own_container=in_container and all(map(is_loopback, guess.hosts)),
+        )
         for share, node in built:
-            nodes.append(_finished(node, share, auto, has_timeout))
-    lost = dict(_lost_logins(found.skipped, targets, mentions)) if auto[LOGIN] else {}
-    return Discovery(tuple(nodes), found.skipped | lost, settings.service_links)
+            writes = writes_to(share, settings.values)
+            nodes.append(_finished(node, share, auto, use._replace(writes=writes)))
+    return Discovery(tuple(nodes), skipped, settings.service_links)
 
 
-def _lost_logins(
-    skipped: Mapping[str, Skip], written: list[Target], mentions: Mentions
-) -> Iterator[tuple[str, Skip]]:
-    """Yield the settings whose login a written target without credentials replaces."""
-    for name in (name for name in skipped if isinstance(skipped[name], Replaced)):
-        own = mentions.in_setting(name)
-        places = {place for mention in own for place in mention.places}
-        others = [target for target in written if not places.isdisjoint(_places(target))]
-        logs_in = any(target.inference or target.has_credentials() for target in others)
-        if others and not logs_in and any(has_login(mention.connection) for mention in own):
-            reason = f"the target {others[0].name} replaces it, so the gate does not log in"
-            yield name, LoginReplaced(f"{reason}; to log in, remove that target")
+def _has_password(guess: Guess, mentions: Mentions) -> bool:
+    """Return True if the settings have a password for a server, even if the gate cannot use it."""
+    names, settings = guess.settings[:MAX_SETTINGS], mentions.index.settings
+    prefixes = {prefix for name in names for prefix in key_named(name).connections}
+    related = (other for prefix in prefixes for other in settings.starting_with(prefix))
+    # Laravel writes `null` for none.
+    if {settings.values[name] for name in related if is_probably_secret(name)} - {"", "null"}:
+        return True
+    found = (mention.connection for name in names for mention in mentions.in_setting(name))
+    return any(has_login(own) and not own.sources.empty_password for own in found)
 
 
-def _places(target: Target) -> list[Place]:
-    return [(one_spelling(host), port) for host, port in target.hosts]
-
-
-def _no_login(guess: Guess, auto: Target, mentions: Mentions) -> NoLogin:
-    """Return why the gate has no login for a server."""
+def _built(
+    guess: Guess,
+    logins: list[tuple[Guess, Server]],
+    auto: Target,
+    mentions: Mentions,
+    *,
+    spares_accounts: bool,
+) -> list[tuple[Guess, Node]]:
+    """Return the nodes for one server, each with its share of the settings."""
+    settings = mentions.index.settings
     if not auto[LOGIN]:
-        return warnings.NOT_REQUESTED
+        return [(guess, login_targets.without_login(guess.addresses, warnings.NOT_REQUESTED))]
+    if not logins:
+        return [(guess, _without_password(guess, mentions))]
+    if not spares_accounts:
+        return [(share, _with_login(server, settings)) for share, server in logins]
+    return [
+        (share, map_leaves(_with_login(server, settings), lockouts.sparing))
+        for share, server in logins
+        if not lockouts.always_risks_account(server)
+    ] or [(guess, login_targets.without_login(guess.addresses, lockouts.NO_LOGIN))]
+
+
+def _without_password(guess: Guess, mentions: Mentions) -> Node:
+    """Return the targets for a server to which the settings have no login."""
     setting, values = guess.settings[0], mentions.index.settings.values
     try:
         server = mentions.server_in(key_named(setting))
     except (Skip, UsageError):
-        return warnings.unreadable(setting, values[setting])
-    return warnings.without_credentials(server, values)
-
-
-def _replaced_by(target: Target, auto: Target, mentions: Mentions) -> Iterable[Place | str]:
-    """Return the servers or the settings that a written target takes away from `auto`."""
-    if auto[LOGIN] and target.inference:
-        # Other settings may name further users or databases on the same server.
-        names = target.inference.settings
-        parts = parts_of(mentions, names[0], target.login_user, has_password=target.has_password())
-        return (*names, *map(shown, parts))
-    return _places(target)
-
-
-def settings_behind(node: Node) -> tuple[str, ...]:
-    """Return the names of the settings that have supplied a target or a group."""
-    names: list[str] = []
-    for target in leaves(node):
-        names += target.found_in + (target.inference.settings if target.inference else ())
-    return tuple(dict.fromkeys(names))
-
-
-def ignoring(target: Target) -> str:
-    """Return the advice that drops a guessed target."""
-    is_short = len(target.found_in) <= MAX_NAMED_SETTINGS
-    return ignore_advice(target.found_in if is_short else (target.host,))
-
-
-def ignore_advice(names: Iterable[str]) -> str:
-    """Return the advice to ignore some settings or hosts. The user's other options must stay."""
-    options = "".join(f"#ignore={quoted(name)}" for name in names)
-    return f"add {options} to auto"
-
-
-def over_tls(target: Target) -> Target:
-    """Return the guess for the same server if it turns out to start with a TLS handshake."""
-    service = service_named(target.scheme.name)
-    if service and (service.negotiates_tls or target.scheme.option("tls-first")):
-        # Its probe would begin in plain text, even with `#tls`.
-        service = None
-    address = Address(target.host, target.port, service, uses_tls=True)
-    secure = next(leaves(login_targets.without_login([address], warnings.NOT_REQUESTED)))
-    return secure.replace(inference=target.inference)
-
-
-def _options(guess: Guess, auto: Target, has_timeout: bool) -> Given:
-    """Return the options that say how long the gate waits for a guess."""
-    if auto[OPTIONAL]:
-        return ((OPTIONAL.name, True),)
-    if auto[REQUIRED]:
-        return ((TIMEOUT.name, auto[TIMEOUT]),) if auto[TIMEOUT] else ()
-    if has_timeout and not auto[TIMEOUT]:
-        return ()
-    timeout = auto[TIMEOUT] or (CACHE_TIMEOUT_SECONDS if guess.is_cache else TIMEOUT_SECONDS)
-    return (TIMEOUT.name, timeout), (ON_TIMEOUT.name, "start")
-
-
-def _finished(node: Node, guess: Guess, auto: Target, has_timeout: bool) -> Node:
-    """Return a node with its evidence, and with the options of `auto`."""
-
-    def found(target: Target) -> Target:
-        target = target.replace(found_in=tuple(map(shown, guess.settings)))
-        return target.with_default(INTERVAL, auto[INTERVAL])
-
-    node = map_leaves(node, found)
-    return node.replace(given=node.given + _options(guess, auto, has_timeout))
+        no_login = warnings.unreadable(setting, values[setting])
+        return login_targets.without_login(guess.addresses, no_login)
+    return login_targets.without_password(server._replace(addresses=guess.addresses), values)
 
 
 def _with_login(server: Server, settings: Settings) -> Node:
@@ -200,3 +155,31 @@ def _with_login(server: Server, settings: Settings) -> Node:
     except UsageError as error:
         no_login = warnings.in_doubt(server, Unsupported(error.errors[0]))
         return login_targets.only_answering(server, no_login)
+
+
+def _finished(node: Node, guess: Guess, auto: Target, use: Use) -> Node:
+    """Return a node with its evidence, and with the options of `auto`."""
+
+    def found(target: Target) -> Target:
+        target = target.replace(found_in=tuple(map(shown, guess.settings)), use=use)
+        return target.with_default(INTERVAL, auto[INTERVAL])
+
+    node = map_leaves(node, found)
+    return node.replace(given=node.given + _options(auto))
+
+
+def _options(auto: Target) -> Given:
+    """Return the options that say how long the gate waits for a guess."""
+    if auto[OPTIONAL]:
+        return OPTIONAL.given(True)
+    if not auto[TIMEOUT]:
+        return ()
+    return TIMEOUT.given(auto[TIMEOUT]) + (() if auto[REQUIRED] else ON_TIMEOUT.given("start"))
+
+
+def settings_behind(node: Node) -> tuple[str, ...]:
+    """Return the names of the settings that have supplied a target or a group."""
+    names: list[str] = []
+    for target in leaves(node):
+        names += target.found_in + (target.inference.settings if target.inference else ())
+    return tuple(dict.fromkeys(names))

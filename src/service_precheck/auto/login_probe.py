@@ -11,7 +11,7 @@ server `Speaks` passes from one attempt to the next:
 |---|---|---|---|
 | `UNKNOWN` | ready, or a demand for credentials | step 2 | `AS_GUESSED` |
 | `UNKNOWN` | not ready, but an option may accept that | step 2 | `AS_GUESSED` |
-| `UNKNOWN` | another protocol or TLS (*) | as plain `auto`, with a warning | `UNKNOWN` |
+| `UNKNOWN` | another protocol or TLS (*) | no login, and a warning | `UNKNOWN` |
 | `UNKNOWN` | MySQL's greeting | not ready | `MYSQL` |
 | `UNKNOWN` | any other, or a closed port | not ready | `UNKNOWN` |
 | `AS_GUESSED` | (no request) | step 2 | `AS_GUESSED` |
@@ -27,30 +27,29 @@ expects TLS counts as in the third row, and another protocol is "not ready".
 **2. The login.** If no setting names a database, the default one need not exist. If none shows
 where MongoDB has the user, it may be in the application's database, or in `admin`.
 
-**3. After a failure.** `auto#login` does not wait for a certificate that it cannot verify, because
-the application may trust another authority. It checks such a server without credentials. Any other
-failure gets a hint that fits a target which the user has not written.
+**3. After a failure.** `auto` does not wait for a certificate that it cannot verify, unless the
+settings name the authority, because the application may trust another one. It checks such a server
+without credentials. Any other failure gets a hint that fits a target which nobody has written.
 
-If the server requires a login that the target lacks, the verdict says why in `login_reason`.
+If the server requires a login that the target lacks, the verdict says why in `login_reason`. But if
+the setting for the password is empty, the application fails, too, so the server is not ready.
 """
 
-import re
 from contextlib import suppress
-from urllib.parse import urlencode
 
 from service_precheck.core.causes import PASSWORD_CAUSES, TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import NO_PASSWORD
-from service_precheck.core.verdict import Verdict, ready
+from service_precheck.core.text import listed
+from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.probing import login_fallback
 from service_precheck.targets.handshakes import aborted_handshake_hint
-from service_precheck.targets.inference import Check, Inference, NoLogin
+from service_precheck.targets.inference import Check, Inference, NoLogin, Writes
 from service_precheck.targets.options.readiness import MAX_LAG, ROLE
 from service_precheck.targets.options.security import (
     CERT,
-    INSECURE,
     LOGIN,
     SSLCERT,
     cert_key_option,
@@ -58,19 +57,20 @@ from service_precheck.targets.options.security import (
 )
 from service_precheck.targets.target import Target
 
-from . import anonymous_probe
+from . import anonymous_probe, hints
 from .anonymous_probe import Peer, Speaks
+from .anonymous_targets import without_credentials
 from .warnings import can_be_named, explained
 
 # A server of another kind, or one that expects TLS, replies in one of these.
 _FOREIGN = (Cause.PROTOCOL, Cause.CLOSED_EARLY, Cause.MISSING_OBJECT, Cause.REDIRECT)
 # The application may have a file that the gate lacks, or may not check the certificate.
 _CANNOT_VERIFY = {*TLS_CAUSES, Cause.LOCAL} - {Cause.TLS_PLAINTEXT}
-# A probe without credentials needs these options, too.
-_WAY_TO_SERVER = (
-    *("attempt-timeout", "cert", "prefix", "proxy", "server-name", "srv", "unix-socket"),
-    *("sslcert", "sslkey", "tls-first"),
-)
+# The questions about writes lead to these, which `env(NAME)` does not ask.
+_ONLY_FOR_WRITERS = (Cause.READ_ONLY, Cause.ALARM)
+# The main server works, so dropping it would only hide a wrong setting.
+_OF_SETTINGS = (*PASSWORD_CAUSES, Cause.NO_SUCH_DATABASE)
+_REJECTED_CERTIFICATE = (Cause.TLS_UNTRUSTED, Cause.TLS_EXPIRED, Cause.TLS_NAME)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -78,6 +78,10 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     inference = target.inference
     assert inference
     verdict = _probe(target, inference, attempt)
+    if verdict.ready and verdict.login_required and inference.empty_password:
+        verdict = Verdict(Cause.AUTH_REQUIRED, verdict.seen)
+    if not verdict.ready:
+        return _with_hint(target, inference, attempt, verdict)
     no_login = inference.no_login
     if no_login and (no_login.is_certain or verdict.login_required):
         return _unchecked(verdict, no_login)
@@ -86,18 +90,22 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _probe(target: Target, inference: Inference, attempt: Attempt) -> Verdict:
     if inference.check is Check.ANSWER:
-        return _with_place_for_options(target, attempt, anonymous_probe.probe(target, attempt))
+        return anonymous_probe.probe(target, attempt)
     verdict = None
     if inference.check is Check.PROTOCOL_THEN_LOGIN:
         verdict = _check_protocol(target, inference, attempt)
     elif inference.check is Check.REPLY_THEN_LOGIN:
         verdict = _check_reply(target, inference, attempt)
     verdict = verdict or _log_in(target, attempt)
-    if verdict.ready:
+    if not target.found_in:
         return verdict
-    if target.found_in and verdict.cause in _CANNOT_VERIFY and not verdict.shortage:
+    if verdict.login_required and inference.no_login and not verdict.ready:
+        # The application may take its password from elsewhere.
+        return requires_login(verdict.seen)
+    fails_authority = inference.names_authority and verdict.cause in _REJECTED_CERTIFICATE
+    if verdict.cause in _CANNOT_VERIFY and not (fails_authority or verdict.shortage):
         return _without_certificate(target, attempt, verdict)
-    return _with_hint(target, inference, attempt, verdict)
+    return verdict
 
 
 def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> Verdict | None:
@@ -105,7 +113,7 @@ def _check_protocol(target: Target, inference: Inference, attempt: Attempt) -> V
     peer = attempt.state(Peer)
     if peer.speaks is Speaks.AS_GUESSED:
         return None
-    anonymous = _without_login(target)
+    anonymous = without_credentials(target)
     reply = _ask(anonymous, attempt)
     accepts_other_protocol = not (inference.is_demanding or wants_tls(target) or _is_mysql(attempt))
     is_silent = reply.cause is Cause.NO_REPLY and not any(attempt.greetings)
@@ -131,7 +139,7 @@ def _check_reply(target: Target, inference: Inference, attempt: Attempt) -> Verd
     peer = attempt.state(Peer)
     if peer.speaks is Speaks.AS_GUESSED or wants_tls(target) or not target.has_credentials():
         return None
-    anonymous = _without_login(target)
+    anonymous = without_credentials(target)
     reply = _ask(anonymous, attempt)
     if _is_mysql(attempt):
         return reply
@@ -212,23 +220,27 @@ def _log_in(target: Target, attempt: Attempt) -> Verdict:
         return _log_in(target.replace(path="/postgres"), attempt)
     if target.needs_login:
         return verdict
+    if target.expects_writes and target.scheme.name == "postgresql":
+        elsewhere = _log_in(target.replace(path="/postgres"), attempt)
+        if elsewhere.cause is Cause.READ_ONLY:
+            return elsewhere
     return ready(f"{attempt.accepted[-1]} accepts the login; no setting names a database")
 
 
 def _without_certificate(target: Target, attempt: Attempt, failure: Verdict) -> Verdict:
-    """Return the verdict of plain `auto` on a server whose certificate the gate cannot verify."""
+    """Return the anonymous verdict on a server whose certificate the gate cannot verify."""
     way = f"write {_written(target)}#ca=PATH, or #insecure in place of #ca="
     if failure.cause is Cause.LOCAL:
         way = "give the gate access to the file"
-    anonymous = _without_login(target).without(CERT, SSLCERT, cert_key_option(target))
+    anonymous = without_credentials(target).without(CERT, SSLCERT, cert_key_option(target))
     no_login = explained(failure.seen, f"to log in, {way}")
     return _unchecked(anonymous_probe.probe(anonymous, attempt), no_login)
 
 
 def _with_hint(target: Target, inference: Inference, attempt: Attempt, failure: Verdict) -> Verdict:
-    """Return a failure with a hint about the application's settings."""
+    """Return a failure with a hint about the application's settings, and the way out of `auto`."""
     if failure.cause in PASSWORD_CAUSES and inference.empty_password:
-        hint = f"{inference.empty_password} is empty; set it, or check the Secret that fills it"
+        hint = f"the password in {inference.empty_password} is empty; set it, or check its Secret"
         return failure.replace(hint=hint)
     if failure.cause is Cause.TLS_PLAINTEXT and inference.tls_settings:
         names = ", ".join(inference.tls_settings)
@@ -238,46 +250,28 @@ def _with_hint(target: Target, inference: Inference, attempt: Attempt, failure: 
         names = ", ".join(inference.settings)
         hint = f"check the credentials in {names}, and that the account exists"
         return failure.replace(hint=hint)
+    if not target.found_in:
+        return failure
     if not attempt.accepted:
-        return anonymous_probe.with_way_out(target, failure)
-    return _with_place_for_options(target, attempt, failure)
-
-
-def _with_place_for_options(target: Target, attempt: Attempt, verdict: Verdict) -> Verdict:
-    """Return a verdict whose hint shows where its options belong, because `auto` has none.
-
-    So "add #index=NAME" becomes "add the target env(ES_URL)#index=NAME".
-    """
-    if not (target.found_in and attempt.accepted):
-        return verdict
-    # `#ignore=` is the one option that belongs to `auto` itself.
-    before_option = r"(?<=add )(?=#(?!ignore=))|(?<=with )(?=#)"
-    place = f"the target {_written(target)}"
-    return verdict.replace(hint=re.sub(before_option, lambda _: place, verdict.hint))
+        return hints.with_way_out(target, failure)
+    # A written target ends the default, so the other servers need `auto`.
+    failure = hints.with_place(failure, f"the targets auto and {_written(target)}")
+    is_empty = failure.cause is Cause.MISSING_OBJECT and target.scheme.name == "postgresql"
+    if (failure.cause in _ONLY_FOR_WRITERS or is_empty) and target.expects_writes:
+        # Each setting for the server needs its own target.
+        named = [f"env({name})" for name in target.found_in if can_be_named(name)]
+        way_out = listed(["auto", *(named[: hints.MAX_NAMED_SETTINGS] or [_written(target)])])
+        advice = f"if the application only reads here, write the targets {way_out}"
+        return hints.with_more_advice(failure, advice)
+    if failure.cause in _OF_SETTINGS and target.use.writes is Writes.YES:
+        return failure
+    return hints.with_way_out(target, failure)
 
 
 def _is_mongodb_host(target: Target) -> bool:
     """Return True for `MONGO_HOST`. Unlike a URL, it does not show which database has the user."""
     is_inferred = bool(target.inference and target.inference.check is Check.PROTOCOL_THEN_LOGIN)
     return is_inferred and target.scheme.name == "mongodb"
-
-
-def _without_login(target: Target) -> Target:
-    """Return the target of plain `auto` for the same server."""
-    kept = (*_WAY_TO_SERVER, cert_key_option(target).name)
-    given = tuple(pair for pair in target.given if pair[0] in kept)
-    anonymous = Target(
-        target.scheme,
-        host=target.host,
-        port=target.port,
-        more=target.more,
-        path="/",
-        query=urlencode([pair for pair in target.parameters if pair[0] == "srvServiceName"]),
-        given=given,
-        found_in=target.found_in,
-        inference=target.inference,
-    )
-    return anonymous.with_default(INSECURE, wants_tls(target))
 
 
 def _unchecked(answer: Verdict, no_login: NoLogin) -> Verdict:

@@ -1,6 +1,6 @@
 """Build the targets for a server whose connection `discovery` has put together.
 
-A whole `env(NAME)` and `auto#login` both end in `for_server`. It first decides what the gate does
+A whole `env(NAME)` and `auto` both end in `for_server`. It first decides what the gate does
 with the password, and then builds the targets for this decision:
 
 | the settings | if no option asks for more than an answer | with an option like `#role=` |
@@ -100,11 +100,11 @@ class LogIn(NamedTuple):
 
 
 class CheckAnswer(NamedTuple):
-    """Check the server as plain `auto` does, and warn if it requires a login."""
+    """Check the server without credentials, and warn if it requires a login."""
 
 
 class Withhold(NamedTuple):
-    """Check the server as plain `auto` does, and warn that it gets no password."""
+    """Check the server without credentials, and warn that it gets no password."""
 
     reason: Unsupported
 
@@ -175,7 +175,7 @@ def _with_port(template: TargetTemplate, variables: Variables, validate: Validat
         advice = f"write env({name}):PORT, or dns://env({name}) to check only the name"
         raise UsageError(InvalidInput(problem, advice, kind=ErrorKind.OWN_TEXT))
     setting, number = port
-    note = f"the gate checks only the port in {shown(setting)}"
+    note = f"the gate takes the port from {shown(setting)}, and does not log in"
     connection = Connection("", (Host(variables.values[name], number),), notes=(note,))
     return validate(for_connection(connection, template.options, variables))
 
@@ -253,8 +253,7 @@ def for_server(
                 no_login = warnings.without_credentials(server, variables.values)
             return _logging_in(server, alternatives, request, validate, no_login)
         case CheckAnswer():
-            no_login = warnings.without_credentials(server, variables.values)
-            return only_answering(server, no_login, common)
+            return without_password(server, variables.values, common)
         case Withhold(reason):
             no_login = warnings.in_doubt(server, reason)
             return only_answering(server, no_login, common)
@@ -315,6 +314,7 @@ def _logging_in(
             empty_password="" if names_password(written) else shown(found.sources.empty_password),
             user_may_be_password=_has_one_word(found) and not written.has(USER),
             lacks_tls_mode=not (server.has_separate_mode or _has_tls_mode(found, written)),
+            names_authority=_names_authority(found, server),
             has_own_sslcert=bool(found.demands.sslcert) and not found.demands.inherits_sslcert,
         )
         try:
@@ -333,6 +333,12 @@ def _has_tls_mode(connection: Connection, written: Target) -> bool:
     return (
         connection.demands.tls is not Tls.UNSPECIFIED or written.has(TLS) or written.has(INSECURE)
     )
+
+
+def _names_authority(connection: Connection, server: Server) -> bool:
+    """Return False beside a switch such as `DB_SSL=true`, after which drivers verify less."""
+    has_mode = server.has_separate_mode or not connection.sources.tls
+    return has_mode and connection.demands.tls >= Tls.VERIFIED_CA and bool(connection.demands.ca)
 
 
 def _has_one_word(connection: Connection) -> bool:
@@ -400,7 +406,7 @@ def _targets(connection: Connection, written: Target, inference: Inference) -> N
 def without_login(
     addresses: list[Address], no_login: NoLogin, given: Given = (), names: tuple[str, ...] = ()
 ) -> Node:
-    """Return the targets of plain `auto` for some alternatives, which the settings `names` have."""
+    """Return anonymous targets for some alternatives, which the settings `names` have."""
     targets = []
     for address in addresses:
         product = _PRODUCTS[address.service.name] if address.service and address.is_assumed else ""
@@ -411,8 +417,30 @@ def without_login(
 
 
 def only_answering(server: Server, no_login: NoLogin, given: Given = ()) -> Node:
-    """Return the targets of plain `auto` for a server."""
+    """Return anonymous targets for a server."""
     return without_login(server.addresses, no_login, given, server.connections[0].sources.address)
+
+
+def without_password(server: Server, values: Mapping[str, str], given: Given = ()) -> Node:
+    """Return anonymous targets for a server whose settings have no password, but may demand TLS."""
+    connection = server.connections[0]
+    is_certain = not (server.tls_doubt or connection.unsupported)
+    has_probes = all(found.service and found.service.probe for found in server.addresses)
+    requires_tls = is_certain and has_probes and connection.demands.tls >= Tls.ENCRYPTED
+    if requires_tls:
+        addresses = [address._replace(uses_tls=True) for address in server.addresses]
+        server = server._replace(addresses=addresses)
+
+    def finished(target: Target) -> Target:
+        assert target.inference
+        inference = target.inference._replace(
+            tls_settings=tuple(map(shown, connection.sources.tls)),
+            empty_password=shown(connection.sources.empty_password),
+        )
+        return target.replace(inference=inference).with_default(INSECURE, requires_tls)
+
+    no_login = warnings.without_credentials(server, values)
+    return map_leaves(only_answering(server, no_login, given), finished)
 
 
 def _any_of(nodes: Sequence[Node]) -> Node:

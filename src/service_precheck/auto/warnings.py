@@ -22,7 +22,7 @@ from service_precheck.targets.inference import NoLogin
 from service_precheck.targets.options.security import LOGIN, PASSWORD_ENV
 from service_precheck.targets.spelling import VARIABLE_NAME
 
-NOT_REQUESTED = NoLogin("auto has no #login")
+NOT_REQUESTED = NoLogin("auto has #login=false")
 _WHOLE_LOGIN = "#user=env(USER_VARIABLE)#password-env=PASSWORD_VARIABLE"
 # The options that settle a doubt.
 _REMEDIES = {

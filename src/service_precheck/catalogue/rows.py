@@ -126,3 +126,9 @@ class KnownService(NamedTuple):
         """The usual port without TLS, or None if there is none."""
         ports = self.ports + self.shared_ports
         return ports[0] if ports else None
+
+    @property
+    def anonymous_scheme(self) -> str:
+        """The scheme that proves the most without credentials, or "" if only the port is left."""
+        # A proxy in front of a web server would keep a connection open, even without that server.
+        return self.name if self.probe else "http" if self.serves_http else ""

@@ -6,7 +6,7 @@ annotation. See https://kubernetes.io/docs/concepts/workloads/pods/downward-api/
 
 import os
 
-from service_precheck.arguments import RESTART_FILE, opening_reason
+from service_precheck.arguments import opening_reason
 from service_precheck.reading import lines
 from service_precheck.targets.masking import mask
 
@@ -21,11 +21,6 @@ def reason_to_open(folder: str | None) -> str:
     if not folder:
         return ""
     return opening_reason(_read(folder, REASON_FILE))
-
-
-def is_restarted(folder: str | None) -> bool:
-    """Return True if the kubelet starts the gate again after it has failed, without a limit."""
-    return folder is not None and os.path.exists(os.path.join(folder, RESTART_FILE))
 
 
 def unparsed_targets(folder: str) -> list[str]:

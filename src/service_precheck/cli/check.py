@@ -22,17 +22,18 @@ OPTIONS = (
 )
 DESCRIPTION = """\
 Probe each TARGET once, all at the same time, and print all results.
+Without a TARGET, check auto.
 
 The exit status is 0 if all are ready, except optional ones, 1 if not or if
 there is nothing to check, and 2 for invalid input.
 """
-SYNTAX = Syntax("check", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("check", "[OPTIONS] [TARGET...]", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Probe the targets once, print the results, and return the exit status."""
     request = SYNTAX.read_targets(arguments, environment, probed=True)
-    root = SYNTAX.expand(request, optional=False)
+    root = SYNTAX.expand(request)
     outcome = check_all(root, output.write_traceback)
     if request.options["output"] == "json":
         print(json.dumps(results.document(outcome), indent=2))

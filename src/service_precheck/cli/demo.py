@@ -29,7 +29,7 @@ The database is down, then it starts, and then it still lacks the user "app".
 The gate is real. The database is a script that sends PostgreSQL's replies.
 
 $ export DATABASE_URL={url}
-$ precheck 'auto#login' -- my-app
+$ precheck -- my-app
 """
 MY_APP = (sys.executable, "-c", "print('my-app: started, and my database works')")
 # The gate gets only the variables for Python and the terminal. `auto` must not find the user's
@@ -67,7 +67,7 @@ def _show(log: Path, environment: Mapping[str, str], signals: Sequence[int]) -> 
     variables = {name: environment[name] for name in environment if INHERITED.match(name)}
     variables |= {"DATABASE_URL": url, "PRECHECK_TERMINATION_LOG": str(log)}
     log.touch()
-    command = [sys.executable, "-P", "-m", "service_precheck", "auto#login", "--", *MY_APP]
+    command = [sys.executable, "-P", "-m", "service_precheck", "--", *MY_APP]
     gate = subprocess.Popen(command, env=variables)
     threads.spawn(lambda: _play(database, log), "demo")
     while gate.poll() is None and not signals:

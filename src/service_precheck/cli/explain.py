@@ -7,6 +7,7 @@ from collections.abc import Mapping
 
 from service_precheck.arguments import ENV_FILE, FROM
 from service_precheck.auto.expand import discover_here, way_to_settings
+from service_precheck.auto.ports import with_protocols
 from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
 from service_precheck.report.explanation import explained, explained_auto
@@ -25,8 +26,9 @@ OPTIONS = (
 )
 DESCRIPTION = """\
 Show what each TARGET means and when it is probed, without sending anything.
+Without a TARGET, show what auto finds.
 """
-SYNTAX = Syntax("explain", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("explain", "[OPTIONS] [TARGET...]", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
@@ -40,10 +42,12 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         # The /etc/hosts of this machine does not matter for the pod.
         files = Files(path, os.devnull)
     root = request.root
-    blocks = ["\n".join(explained(node, files)) for node in root.members if not is_auto(node)]
+    written = (with_protocols(node) for node in root.members if not is_auto(node))
+    blocks = ["\n".join(explained(node, files)) for node in written]
     if root.has_auto:
-        found = discover_here(root, request.environment)
+        auto = merged(root.members)
+        found, errors = discover_here(root, request.environment)
         advice = way_to_settings(root, request.environment)
-        blocks.append("\n".join(explained_auto(merged(root.members), found, advice)))
+        blocks.append("\n".join(explained_auto(auto, found, errors, advice)))
     print(*blocks, sep="\n\n")
     return 0

@@ -37,24 +37,25 @@ from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
 from . import ready_file
-from .annotations import is_restarted, reason_to_open, unparsed_targets
+from .annotations import reason_to_open, unparsed_targets
 from .handover import candidates, execute
 from .printing import wrapped_for_terminal
+from .restarts import is_restarted
 from .sources import Request, read_request
 from .syntax import Syntax
 
 VARIABLES = (TARGETS_VARIABLE, *map(variable, GATE_OPTIONS))
 DESCRIPTION = """\
 Wait until every TARGET is ready, and report which ones are not, and why.
-Then exit with 0, or run COMMAND.
+Then exit with 0, or run COMMAND. Without a TARGET, wait for auto.
 
 targets:
-  auto                          the servers in the environment variables
-  auto#login                    the same, with the application's own logins
+  auto                          the servers in the environment variables, which
+                                must accept the login, and take writes
   env(DB_HOST)                  the login that this variable belongs to
   env(DB_HOST)#column=cart.id   the same, and this column must exist
   mysql-0.mysql.shop.svc        a name that must resolve
-  mysql-read.shop.svc:3306      a port that must accept connections
+  db.shop.svc:5432              a server that must answer at this port
   http://api.shop.svc/healthz   an endpoint that must return a 2xx status
   mysql://app@db/shop#role=primary#password-file=/run/secrets/db
                                 a database that must accept these credentials
@@ -72,17 +73,17 @@ schemes:
 {schemes}
 
 exit status:
-  0      every target is ready, optional, or skipped by #on-timeout=start
+  0      every target is ready, optional or skipped
   1      a target has failed, so the gate stopped waiting
   2      invalid input
   70     an internal error in the gate
-  75     an injected gate restarts, to read a refused password again
+  75     a gate in a pod restarts, to read its variables again
   124    the timeout expired
   126    COMMAND cannot be executed
   127    COMMAND was not found
   128+N  ended by signal N
 """
-SYNTAX = Syntax("wait", "[OPTIONS] TARGET... [-- COMMAND [ARG...]]", DESCRIPTION, GATE_OPTIONS)
+SYNTAX = Syntax("wait", "[OPTIONS] [TARGET...] [-- COMMAND [ARG...]]", DESCRIPTION, GATE_OPTIONS)
 
 
 def run_and_exit(
@@ -135,8 +136,7 @@ def run(
         request = read_request(
             SYNTAX.program, arguments, parsed, environment, probed=True, allows_skipping=True
         )
-        has_timeout = bool(request.options["timeout"])
-        root = expanded(request.root, environment, has_timeout=has_timeout)
+        root = expanded(request.root, environment)
         return _wait_and_open(request._replace(root=root), arguments)
     except UsageError as error:
         return report_errors(error, parsed.options)
@@ -201,7 +201,7 @@ def wait(
             options["timeout"],
             options["interval"],
             options["keep-waiting"],
-            is_restarted=is_restarted(folder),
+            is_restarted=is_restarted(folder, os.environ),
         ),
         formats.choose(
             options["output"],

@@ -70,7 +70,7 @@ def known_words() -> list[str]:
 
 
 def _first_word(text: str) -> str:
-    """Return the word in what people copy, such as `[refused]`, `auto#login` or `#role=primary`."""
+    """Return the word in what people copy, such as `[refused]`, `auto#file` or `#role=primary`."""
     found = re.match(r"\[?(#?[\w+-]*)", text)
     assert found
     return found[1].lower()

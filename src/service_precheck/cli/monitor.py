@@ -50,7 +50,7 @@ OPTIONS = (
     Option("every", DURATION, "the time between two probes of a target", 10.0),
 )
 DESCRIPTION = """\
-Watch each TARGET until SIGTERM, and serve these HTTP endpoints:
+Watch each TARGET, or else auto, until SIGTERM, and serve these HTTP endpoints:
 
   /livez    always 200, even if the application hangs
   /readyz   for the readiness probe: 503 until all targets except optional ones
@@ -59,7 +59,7 @@ Watch each TARGET until SIGTERM, and serve these HTTP endpoints:
   /metrics  for Prometheus
   /         a status page for people
 """
-SYNTAX = Syntax("monitor", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("monitor", "[OPTIONS] [TARGET...]", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
@@ -69,7 +69,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     given, every = request.options["port"], request.options["every"]
     host, port = given if isinstance(given, tuple) else ("", given)
     output.find_closed_descriptors()
-    root = SYNTAX.expand(request, optional=True)
+    root = SYNTAX.expand(request, is_monitor=True)
     return _watch(MonitorSettings(root, every), Site(port, host))
 
 

@@ -10,6 +10,7 @@ from service_precheck.arguments import (
     WAIT_FOR,
     Arguments,
     before_command,
+    implies_auto,
     with_advice,
 )
 from service_precheck.core.errors import InvalidInput, UsageError
@@ -20,7 +21,7 @@ from service_precheck.targets.advice.foreign_syntax import (
     misplaced_commands,
     starts_with_tool,
 )
-from service_precheck.targets.groups import Group
+from service_precheck.targets.groups import AUTO, Group
 from service_precheck.targets.input_files import read_input, source_name
 
 from .annotations import TARGETS_FILE
@@ -64,6 +65,11 @@ def read_request(
     if annotations:
         path = os.path.join(annotations, TARGETS_FILE)
         texts += annotation_lines(_read_file(path, ANNOTATIONS_OPTION, timeout, errors), WAIT_FOR)
+    # `rbac` runs on another machine than the gate, and reads no settings.
+    reads_settings = ENV_FILE.name in parsed.options
+    has_variable = TARGETS_VARIABLE in environment
+    if reads_settings and implies_auto(parsed, has_targets_variable=has_variable):
+        texts.append((AUTO, "the default"))
     root = None
     try:
         root = parse_all(
@@ -72,8 +78,7 @@ def read_request(
             probed=probed,
             allows_skipping=allows_skipping,
             in_annotation=bool(annotations),
-            # `rbac` runs on another machine than the gate, and reads no settings.
-            reads_files=ENV_FILE.name in parsed.options,
+            reads_files=reads_settings,
         )
     except UsageError as error:
         errors += error.errors
@@ -82,16 +87,14 @@ def read_request(
         errors.append(_no_targets(program, parsed, environment, probed=probed))
     errors = foreign_exec(parsed.operands) or errors or misplaced_commands(parsed.operands)
     may_be_foreign = not annotations and (errors or starts_with_tool(parsed.operands))
-    if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
+    if may_be_foreign and (suggestion := _suggest(arguments, parsed)):
         raise UsageError(suggestion)
     if errors or root is None:
         raise UsageError(*(with_advice(errors, arguments) if parsed.is_gate else errors))
     return Request(parsed.options, root, parsed.command, environment)
 
 
-def _suggest(
-    arguments: Sequence[str], parsed: Arguments, environment: Mapping[str, str]
-) -> InvalidInput | None:
+def _suggest(arguments: Sequence[str], parsed: Arguments) -> InvalidInput | None:
     """Return an error with the targets to write, if the input is meant for another tool."""
     if missing := extras.missing_cli():
         if not starts_with_tool(parsed.operands) or len(parsed.operands) == 1:
@@ -102,8 +105,7 @@ def _suggest(
         return InvalidInput(f"{tool} looks like a command, not like a target", remedy, place)
     from service_precheck.stack.shell import suggestions  # noqa: PLC0415 it loads tree-sitter
 
-    words = before_command(arguments)
-    return suggestions.suggest(words) or suggestions.suggest_for_variables(environment)
+    return suggestions.suggest(before_command(arguments))
 
 
 def _no_targets(
@@ -117,7 +119,7 @@ def _no_targets(
         return InvalidInput(problem, f"write {program} TARGET..., or set {TARGETS_VARIABLE}")
     command = " -- COMMAND" if parsed.command else ""
     advice = (
-        f"write {program} auto#login{command} for the servers in the environment variables, "
+        f"write {program} auto{command} for the servers in the environment variables, "
         "or name other targets; --help shows examples"
     )
     if parsed.is_gate and len(sources) > 1:

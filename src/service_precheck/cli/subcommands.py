@@ -10,14 +10,12 @@ from service_precheck.system.environment import command_name
 
 IN_EXTRA_CLI = ("completion", "graph", "lint", "why")
 _OVERVIEW = """\
-Log in to the servers in your application's variables, then start it:
-  precheck 'auto#login' -- my-app
-That waits three minutes at most. To wait as long as it takes:
-  precheck 'auto#login#required' -- my-app
+Wait until the servers in your application's variables work, then start it:
+  precheck -- my-app
 Also require something more, such as a migration:
-  precheck 'auto#login' 'env(DATABASE_URL)#column=orders.note' -- my-app
+  precheck auto 'env(DATABASE_URL)#column=orders.note' -- my-app
 
-usage: {command} [OPTIONS] TARGET... [-- COMMAND [ARG...]]
+usage: {command} [OPTIONS] [TARGET...] [-- COMMAND [ARG...]]
        {command} SUBCOMMAND [...]
 
 common options:

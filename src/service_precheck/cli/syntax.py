@@ -94,9 +94,9 @@ class Syntax(NamedTuple):
         )
         return request
 
-    def expand(self, request: Request, *, optional: bool) -> Group:
+    def expand(self, request: Request, *, is_monitor: bool = False) -> Group:
         """Replace `auto` with the targets that it finds, and print its notes."""
-        root = expanded(request.root, request.environment, optional=optional)
+        root = expanded(request.root, request.environment, is_monitor=is_monitor)
         self._print_notes((AUTO, note) for note in root.notes)
         found = (target for target in leaves(root) if target.found_in)
         self._print_notes((target.name, note) for target in found for note in target.notes)
@@ -113,6 +113,6 @@ class Syntax(NamedTuple):
             raise HelpRequested
         if "--" in arguments:
             problem = "this subcommand cannot run a command"
-            advice = "use precheck TARGET... -- COMMAND"
+            advice = "use precheck [TARGET...] -- COMMAND"
             parsed.errors.append(InvalidInput(problem, advice, given=Masked("--")))
         return parsed

@@ -33,7 +33,7 @@ class Remedy(Enum):
     PASSWORD = auto()
     DATABASE = auto()
     PRIMARY = auto()
-    # The name of one setting, in place of `auto#login`
+    # The name of one setting, in place of `auto`
     SETTING = auto()
 
 

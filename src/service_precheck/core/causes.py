@@ -67,5 +67,6 @@ FIRST_STEPS = {
     Cause.REFUSED: "check that the server is running, and read its log",
     Cause.CONNECT_TIMEOUT: "check that the server is running, and that no firewall is in the way",
     Cause.NO_REPLY: "check whether the server is frozen or overloaded",
+    Cause.READ_ONLY: "check that this is the primary, and that nothing has made it read-only",
     Cause.AUTH_REFUSED: "check that the account exists, and has these credentials",
 }

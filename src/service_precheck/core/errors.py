@@ -187,7 +187,7 @@ def suggestion(*arguments: str) -> str:
 
 def port_only(lost: str) -> str:
     """Return the advice to check only a port. `lost` is what such a target no longer checks."""
-    return f"write HOST:PORT, which checks only that the port is open, not {lost}"
+    return f"write tcp://HOST:PORT, which checks only that the port is open, not {lost}"
 
 
 def closest(name: str, known: Iterable[str], likeness: float = 0.6) -> str:

@@ -253,17 +253,17 @@ ADVICE = {
     Cause.AUTH_REQUIRED: Advice(
         "The service requires authentication.",
         "Add credentials: `#user=app#password-file=/run/secrets/db`, or `#token-file=` for a "
-        "token. `HOST:PORT` needs no credentials, but checks only that the port is open, not that "
-        "the service works.",
+        "token. `tcp://HOST:PORT` needs no credentials, but checks only that the port is open, not "
+        "that the service works.",
     ),
     Cause.AUTH_REFUSED: Advice(
         "The service runs, but refuses the credentials.",
         "Compare the user and the password with those of the service. The user may not exist yet, "
         "or the password may end with a line break. Repeated failed logins can lock an account, so "
-        "the delay between attempts grows from 1 s to 30 s, unless you set `#interval=`. At a "
-        "server that locks no account, it stays below 3 s for the first three minutes. If the "
+        "the gate retries after 10, 30, 70 and 150 s, and then every 30 s. At a server that locks "
+        "no account, the delay stays below 3 s for the first three minutes. If the "
         "password file changes, the gate retries early. After a login has worked, the monitor "
-        "pauses for up to ten minutes. With `#aws-iam`, check the role's trust policy and its "
+        "pauses for ten minutes. With `#aws-iam`, check the role's trust policy and its "
         "permission `rds-db:connect`, and that the database and its user allow IAM logins.",
         pod="After a Secret has changed, restart the pods that read it as a variable.",
         container="Most database images set the password only at their first start, so an old "

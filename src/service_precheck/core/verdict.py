@@ -31,11 +31,14 @@ class Verdict(Immutable):
     login_unchecked: True if a login is needed, but the gate cannot or will not log in. If the
         verdict is ready, the server has passed the check without credentials.
     login_reason: with `login_unchecked`, why the gate does not log in.
-    login_required: True if the server is ready, but requires credentials that the target lacks.
+    login_required: True if the server requires credentials that the target lacks.
     warning: how a ready verdict proves less than the user may expect, and what to write instead.
         The log shows it once.
     locks_no_account: True if the server has refused a login, but never locks an account for that.
         The gate then retries sooner.
+    client_may_fix: True if the server's own client may have to end this state, for example by
+        creating the database, or by emptying a queue.
+    awaits_cluster: True if the server waits for a client to form its cluster.
     """
 
     def __init__(
@@ -58,6 +61,8 @@ class Verdict(Immutable):
         login_required: bool = False,
         warning: str = "",
         locks_no_account: bool = False,
+        client_may_fix: bool = False,
+        awaits_cluster: bool = False,
     ) -> None:
         # A scheme from another package may pass a plain string, or another kind of number.
         self.cause: Final = None if cause is None else Cause(cause)
@@ -77,6 +82,8 @@ class Verdict(Immutable):
         self.login_required: Final = login_required
         self.warning: Final = escaped(warning)
         self.locks_no_account: Final = locks_no_account
+        self.client_may_fix: Final = client_may_fix
+        self.awaits_cluster: Final = awaits_cluster
 
     @property
     def ready(self) -> bool:

@@ -9,6 +9,6 @@
 | `servers/` | which servers the settings name |
 | `logins/` | the whole connection to one server, with its credentials |
 | `tls_doubts/` | when other settings may protect a password better than a connection does |
-| `for_auto` | which logins `auto#login` uses for a server |
+| `for_auto` | which logins `auto` uses for a server |
 | `for_variable` | which server `env(NAME)` means |
 """

@@ -1,7 +1,8 @@
-"""Choose the logins of `auto#login`. Several settings may name the same server."""
+"""Choose the logins of `auto`. Several settings may name the same server."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from itertools import product
 
 from service_precheck.connections.connection import Connection, Remedy, Unsupported, doubt
 from service_precheck.connections.demands import Tls
@@ -14,6 +15,7 @@ from .servers.addresses import Skip
 from .servers.index import ServerIndex
 from .servers.search import Guess
 from .settings.names import key_named
+from .settings.placeholders import is_placeholder
 from .settings.prefixes import prefixes_of
 from .settings.values import shown
 from .tls_doubts.rules import MAX_COMPARED_SETTINGS, server_with_doubt
@@ -23,17 +25,23 @@ from .tls_doubts.same_server import Mention, Mentions
 MAX_SETTINGS = 20
 
 
-def logins_for(mentions: Mentions, guess: Guess) -> list[tuple[Guess, Server]]:
-    """Return the logins to a server that `auto` has found: none, or one for each database.
+def logins_for(
+    mentions: Mentions, guess: Guess, guesses: list[Guess]
+) -> list[tuple[Guess, Server]]:
+    """Return the logins to one of the guesses of `auto`: one for each user and database.
 
     Each comes with its share of the guess's settings.
     """
-    servers = _logins(mentions, guess)
+    servers = _logins(mentions, guess, has_login) or _logins(mentions, guess, _may_be_trusted)[:1]
     if not servers:
         return []
+    neighbours = [other for other in guesses if other != guess and other.places & guess.places]
     doubts = tuple(_conflicts([server.connections[0] for server in servers]))
+    doubts = doubts or tuple(_conflicts_with(neighbours, servers, mentions))[:1]
     best, *others = sorted(_preferring_strings(servers), key=_rank, reverse=True)
-    if _borrows_password(best.connections[0]) and _has_others(mentions.index, guess):
+    if _borrows_password(best.connections[0]) and (
+        neighbours or _has_others(mentions.index, guess)
+    ):
         doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
     if doubts:
         doubtful = [
@@ -41,16 +49,43 @@ def logins_for(mentions: Mentions, guess: Guess) -> list[tuple[Guess, Server]]:
             for connection in best.connections
         ]
         return [(guess, best._replace(connections=doubtful))]
-    # Redis always has its numbered databases.
-    by_database = {best.connections[0].database: best}
-    for server in () if guess.is_cache else others:
-        if server.connections[0].database and _is_complete(server):
-            by_database.setdefault(server.connections[0].database, server)
-    further = [server for server in by_database.values() if server is not best]
-    taken = {server.setting for server in further}
+    chosen = [best]
+    for server in filter(_is_complete, others):
+        if not any(_adds_nothing(server, other, guess) for other in chosen):
+            chosen.append(server)
+    taken = {server.setting for server in chosen[1:]}
     rest = tuple(name for name in guess.settings if name not in taken)
-    shares = [(guess._replace(settings=(server.setting,)), server) for server in further]
+    shares = [(guess._replace(settings=(server.setting,)), server) for server in chosen[1:]]
     return [(guess._replace(settings=rest), best), *shares]
+
+
+def _adds_nothing(server: Server, other: Server, guess: Guess) -> bool:
+    """Return True if a login has neither another account nor another database."""
+    own, chosen = server.connections[0], other.connections[0]
+    if _has_own_account(own) and _has_own_account(chosen) and _user(own) != _user(chosen):
+        return False
+    # Redis always has its numbered databases.
+    return guess.is_cache or own.database in ("", chosen.database)
+
+
+def _user(connection: Connection) -> str:
+    """Return the name of the account. Redis calls the one without a name `default`."""
+    return connection.user or ("default" if connection.scheme.startswith("redis") else "")
+
+
+def _has_own_account(connection: Connection) -> bool:
+    """Return True for a driver's string that contains its password, and any user that it has."""
+    sources = connection.sources
+    has_own_password = bool(connection.password) and sources.password in sources.address
+    return has_own_password and not (connection.is_inferred or sources.user)
+
+
+def _may_be_trusted(connection: Connection) -> bool:
+    """Return True for `postgres://app@db/shop`. Trying it without a password locks no account."""
+    names = (connection.user, connection.database)
+    is_plain = not (connection.is_inferred or any(map(is_placeholder, names)))
+    is_usable = is_plain and bool(connection.user) and not connection.unsupported
+    return is_usable and connection.scheme == "postgresql"
 
 
 def parts_of(mentions: Mentions, url: str, user: str, *, has_password: bool) -> Iterator[str]:
@@ -77,14 +112,16 @@ def _is_at(host: Mention, string: Mention) -> bool:
     )
 
 
-def _logins(mentions: Mentions, guess: Guess) -> list[Server]:
-    """Return a server for each setting of a guess that has a login."""
+def _logins(
+    mentions: Mentions, guess: Guess, can_log_in: Callable[[Connection], bool]
+) -> list[Server]:
+    """Return a server for each setting of a guess that has such a connection."""
     servers = []
     for name in guess.settings[:MAX_SETTINGS]:
         with suppress(Skip, UsageError):
             server = server_with_doubt(mentions, key_named(name))
             at_guess = (_at(guess, connection) for connection in server.connections)
-            if connections := [found for found in at_guess if found.hosts and has_login(found)]:
+            if connections := [found for found in at_guess if found.hosts and can_log_in(found)]:
                 servers.append(server._replace(addresses=guess.addresses, connections=connections))
     return servers
 
@@ -140,9 +177,24 @@ def _rank(server: Server) -> tuple[bool, bool, bool, Tls, bool]:
 
 
 def _conflicts(connections: list[Connection]) -> Iterator[Unsupported]:
-    """Yield a doubt if some connections to one server have different logins."""
+    """Yield a doubt if the application may use only one of several logins to a server."""
     names = " and ".join(shown(connection.sources.address[0]) for connection in connections)
+    accounts = {(_user(connection), connection.password) for connection in connections}
+    has_one_password_per_user = len(accounts) == len({user for user, _ in accounts})
+    if has_one_password_per_user and all(map(_has_own_account, connections)):
+        return
     if len({connection.user for connection in connections if connection.user}) > 1:
         yield doubt(f"{names} have different users for this server", Remedy.SETTING)
     elif len({connection.password for connection in connections if connection.password}) > 1:
         yield doubt(f"{names} have different passwords for this server", Remedy.SETTING)
+
+
+def _conflicts_with(
+    neighbours: list[Guess], servers: list[Server], mentions: Mentions
+) -> Iterator[Unsupported]:
+    """Yield a doubt if a guess that shares a host has another password for the same user."""
+    others = [login for guess in neighbours for login in _logins(mentions, guess, has_login)]
+    for pair in product(servers, others):
+        own, other = (server.connections[0] for server in pair)
+        if _user(own) == _user(other):
+            yield from _conflicts([own, other])

@@ -7,8 +7,9 @@ opens, it probes each leaf whose last verdict is older than a second.
 A process keeps its variables for as long as it runs, so a gate would never notice that somebody has
 corrected a Secret. An application without a gate does, because it crashes, and the kubelet starts
 it with fresh variables. So a gate that `is_restarted` exits once a server has refused a password
-from its variables for two minutes, or has required one that these variables lack. It never does so
-for a target with a timeout, which would then start again, and never expire.
+from its variables for two minutes, or has required one that these variables lack. An address may be
+wrong, too, so it also exits if a server from its variables has not worked for ten minutes. It never
+does so for a target with a timeout, which would then start again, and never expire.
 """
 
 from __future__ import annotations
@@ -48,6 +49,10 @@ MAX_SLEEP_SECONDS = 60.0
 REASON_POLL_SECONDS = 1.0
 # A server may refuse a password from variables for this many seconds before the gate restarts.
 RESTART_SECONDS = 120.0
+# The same for any other failure. The kubelet forgets its back-off after a run of ten minutes.
+LATE_RESTART_SECONDS = 630.0
+# These causes show that the address and the login are right.
+_AFTER_LOGIN = (Cause.MIGRATION_PENDING, Cause.MIGRATION_FAILED, Cause.MISSING_OBJECT)
 
 
 class Gate:
@@ -226,18 +231,24 @@ class Gate:
             self._rejected_since.setdefault(leaf, leaf.checked)
         else:
             self._rejected_since.pop(leaf, None)
-        self._needs_restart |= self._has_outdated_password(leaf)
+        self._needs_restart |= self._may_have_old_variables(leaf, verdict)
         if self._report.verbose:
             self._report.attempted(self._tree.state(reported(leaf)))
         self._report_changes(leaf)
 
-    def _has_outdated_password(self, leaf: Leaf) -> bool:
-        """Return True if a leaf blocks the gate, and only new variables may change that."""
-        if not (self.settings.is_restarted and leaf.plan.target.has_password_from_variable):
+    def _may_have_old_variables(self, leaf: Leaf, verdict: Verdict) -> bool:
+        """Return True if a leaf blocks the gate for ever, unless its variables have changed."""
+        if not self.settings.is_restarted or self.settings.timeout is not None:
             return False
-        if leaf.checked - self._rejected_since.get(leaf, leaf.checked) < RESTART_SECONDS:
+        target = leaf.plan.target
+        rejected_for = leaf.checked - self._rejected_since.get(leaf, leaf.checked)
+        is_rejected = target.has_password_from_variable and rejected_for >= RESTART_SECONDS
+        has_settings = target.found_in or (target.inference and target.inference.settings)
+        is_unproven = not (leaf.has_worked or leaf.skip_reason or verdict.cause in _AFTER_LOGIN)
+        is_late = leaf.checked - self.begun >= LATE_RESTART_SECONDS
+        if not (is_rejected or (has_settings and is_unproven and is_late)):
             return False
-        if self.settings.timeout is not None or leaf.plan.optional or not leaf.plan.must_be_ready:
+        if leaf.plan.optional or not leaf.plan.must_be_ready:
             return False
         return all(node.blocks and node.deadline is None for node in upwards(leaf))
 

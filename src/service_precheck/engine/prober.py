@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import math
 import os
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from functools import partial
 from heapq import heappop, heappush
@@ -87,6 +88,9 @@ class Prober:
             leaf: ProbeSession(leaf.plan, shared, lambda: workers.closed, on_note)
             for leaf in tree.leaves
         }
+        self._accounts: defaultdict[object, list[Leaf]] = defaultdict(list)
+        for leaf in tree.leaves:
+            self._accounts[_account(leaf)].append(leaf)
         # A heap of (when, number, leaf, soonest). Ignore an entry if its leaf is now due at another
         # time.
         self._planned: list[tuple[float, int, Leaf, float]] = []
@@ -243,7 +247,7 @@ class Prober:
     def _take_summary(self, leaf: Leaf) -> None:
         summary = self._sessions[leaf].summary
         if summary.credentials != leaf.pacing.last_attempt.credentials:
-            leaf.pacing.refusals = 0
+            leaf.pacing.refusals = leaf.pacing.strikes = 0
         leaf.pacing.last_attempt = summary
 
     def _explain_defect(self, leaf: Leaf, result: object) -> Verdict:
@@ -284,7 +288,8 @@ class Prober:
         The gate's `interval` replaces the schedule and the polls. So does the monitor's `pause`,
         which also applies to a watch, and to an attempt that does not end: they then repeat their
         last verdict. The delays that protect a server may be longer than both. `longest` limits the
-        delay, whatever its reason. But after an aborted handshake, the delay is at least a second.
+        delay, unless that could lock an account. After an aborted handshake, the delay is at least
+        a second.
         """
         pacing = leaf.pacing
         if pacing.activity is Activity.PROBING and pause is None:
@@ -296,6 +301,11 @@ class Prober:
         else:
             pacing.refusals = 0
         wait, soonest = self._delay(leaf, verdict, pause, longest, interval)
+        if verdict.ready:
+            pacing.strikes = 0
+        elif pacing.refusals and not verdict.locks_no_account:
+            pacing.strikes += 1
+            wait = max(wait, self._lockout_wait(leaf))
         if pacing.refusals:
             pacing.refused_until = leaf.checked + wait
             wait = soonest = min(wait, CREDENTIAL_CHECK_SECONDS)
@@ -312,6 +322,11 @@ class Prober:
             self._plan_polls(leaf, wait)
         else:
             self.probe_at(leaf, leaf.checked + wait, leaf.checked + soonest)
+
+    def _lockout_wait(self, leaf: Leaf) -> float:
+        """Return the delay that protects a leaf's account, which other leaves may use, too."""
+        sharing = self._accounts[_account(leaf)]
+        return schedule.lockout_wait(leaf.pacing.strikes, sharing.index(leaf), len(sharing))
 
     def _plan_polls(self, leaf: Leaf, wait: float) -> None:
         """Fill a pause of at least `wait` seconds with polls, which cost less than attempts."""
@@ -404,6 +419,12 @@ class Prober:
         """
         for session in self._sessions.values():
             session.close()
+
+
+def _account(leaf: Leaf) -> object:
+    """Return a key that is equal for the leaves that log in to one account."""
+    target = leaf.plan.target
+    return (target.scheme.name, target.hosts, target.login_user) if target.login_user else leaf
 
 
 def _has_reached_server(leaf: Leaf, verdict: Verdict) -> bool:

@@ -13,9 +13,10 @@ what the last attempt has cost:
 - A name that does not exist costs only a DNS query, so both limits are lower.
 
 After a refused login, the account may not exist yet, or the password may be wrong. Many servers
-lock an account after a few refusals, so the delays double, up to 30 s. If the verdict shows that
-this server does not, they stay short for three minutes, while an operator or a Job may still be
-creating the user.
+lock an account after a few refusals. So the first five logins come no faster than those of an
+application that the kubelet restarts, and the later ones every 30 s. If the verdict shows that this
+server locks no account, the delays stay short for three minutes, while an operator or a Job may
+still be creating the user.
 
 The user's `--interval` replaces this schedule, but not the delays that keep a server from locking
 an account or blocking an address.
@@ -50,16 +51,18 @@ POLL_RATIO = 0.015
 MIN_POLL_SECONDS = 0.05
 MAX_POLL_SECONDS = 0.2
 
-# The delays after refused logins grow, because servers lock accounts.
+# The delays after refused logins grow, because each costs the server a line in its log.
 MIN_REFUSED_SECONDS = 1.0
 MAX_REFUSED_SECONDS = 30.0
 # At a server that locks no account, the delays have a lower limit for this long after the first
 # refusal. The delay and the next attempt together take less than three seconds.
 LATE_USER_SECONDS = 180.0
 MAX_LATE_USER_DELAY_SECONDS = 2.5
-# The monitor's delays after the refusal of a login that has worked. See `monitor.watcher`.
-MIN_ROTATED_SECONDS = 30.0
-MAX_ROTATED_SECONDS = 600.0
+# The times of the first five logins of a container that crashes at each refusal. The kubelet's
+# back-off begins with ten seconds, and doubles.
+RESTART_TIMES = (0.0, 10.0, 30.0, 70.0, 150.0)
+# The monitor's delay after the refusal of a login that has worked. See `monitor.watcher`.
+ROTATED_SECONDS = 600.0
 # Some servers block an address after 100 aborted handshakes. With these delays, that takes over an
 # hour.
 MIN_ABORTED_SECONDS = 1.0
@@ -124,13 +127,19 @@ def refused_wait(
     return min(MIN_REFUSED_SECONDS * 2.0**doublings, longest)
 
 
-def rotated_wait(refusals: int, interval: float) -> float:
-    """Return the delay after this many refusals of a login that has worked: 30, 60 ... 600 s.
+def lockout_wait(refusals: int, place: int = 0, targets: int = 1) -> float:
+    """Return the shortest delay after this many refusals that may lock an account.
 
-    It is never shorter than the monitor's `interval`.
+    Several `targets` may share the account. They all log in at the start, and then take turns, each
+    in its `place` from 0.
     """
-    doublings = min(refusals - 1, 10)
-    return max(interval, min(MIN_ROTATED_SECONDS * 2.0**doublings, MAX_ROTATED_SECONDS))
+
+    def time_of(turn: int) -> float:
+        return RESTART_TIMES[min(turn * targets + place, len(RESTART_TIMES) - 1)] if turn else 0.0
+
+    wait = time_of(refusals) - time_of(refusals - 1)
+    is_later = refusals * targets + place >= len(RESTART_TIMES)
+    return max(wait, MAX_REFUSED_SECONDS) if is_later else wait
 
 
 def aborted_wait(handshakes: int) -> float:

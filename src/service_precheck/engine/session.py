@@ -10,6 +10,7 @@ from collections.abc import Callable
 from errno import EMFILE, ENFILE
 from typing import NamedTuple
 
+from service_precheck.auto import ports
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady
 from service_precheck.core.secrets import Secrets, printable
@@ -21,6 +22,7 @@ from service_precheck.system import clock
 from service_precheck.system.files import file_version
 from service_precheck.targets import schemes
 from service_precheck.targets.handshakes import aborted_handshake_hint
+from service_precheck.targets.inference import Check
 from service_precheck.targets.target import NOBODY, Target
 
 from .plan import LeafPlan
@@ -251,6 +253,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Probe a written target, or one that discovery has found. Raises NotReady."""
     if target.inference is None:
         return login_fallback.probe(target, attempt)
+    if target.inference.check is Check.WRITTEN_PORT:
+        return ports.probe(target, attempt)
     from service_precheck.auto import login_probe  # noqa: PLC0415 only found targets need it
 
     return login_probe.probe(target, attempt)

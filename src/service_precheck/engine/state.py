@@ -55,13 +55,14 @@ class State(Immutable):
     the start of the wait to that verdict, in seconds. `retry_in` is the time until the next
     attempt, in seconds. It is None during an attempt, and if no attempt is planned. `failed` is
     True if the gate has given up on the dependency. `optional` is True if nothing waits for it.
-    `skipped` is True if it is not ready, but `#on-timeout=start` has ended the wait for it.
+    `skipped` is True if it is not ready, but the gate no longer waits for it.
     `host` is the target's `HOST[:PORT]`, with commas between several. `ip` is the address to which
     the last attempt has resolved the first host in order to connect. Both may be empty.
     `kind` is the kind of a group, or None for a target. `found_in` names the settings in which
     `auto` has found a target. `skip_after` is the time from the start of the wait at which the gate
-    skips the dependency, in seconds, or None if it never does. `products` are the kinds of database
-    that the gate tries at one server, if no setting shows which it is.
+    skips the dependency, in seconds, or None if it never does. `skip_reason` says why it does so
+    without a timeout, or is empty. `products` are the kinds of database that the gate tries at one
+    server, if no setting shows which it is.
     """
 
     def __init__(
@@ -83,6 +84,7 @@ class State(Immutable):
         kind: GroupKind | None = None,
         found_in: tuple[str, ...] = (),
         skip_after: float | None = None,
+        skip_reason: str = "",
         products: tuple[str, ...] = (),
     ) -> None:
         self.name: Final = name
@@ -101,6 +103,7 @@ class State(Immutable):
         self.kind: Final = kind
         self.found_in: Final = found_in
         self.skip_after: Final = skip_after
+        self.skip_reason: Final = str(skip_reason)
         self.products: Final = products
 
     @property
@@ -149,7 +152,7 @@ class Outcome(Immutable):
 
     @property
     def started_without(self) -> tuple[State, ...]:
-        """The dependencies that `#on-timeout=start` or a person has skipped in an open gate."""
+        """The dependencies that an open gate has skipped, on its own or for a person."""
         if not self.ready:
             return ()
         if self.opened_by_hand:

@@ -3,14 +3,17 @@
 It belongs to the loop of the gate or the monitor, and no probing thread sees it. Only `Tree.note`
 and `Tree.expire` change the values of its nodes.
 
-With `#on-timeout=start`, a node can be skipped: the gate no longer waits for it. This never changes
-its value, so it cannot make a group ready. The gate still probes it, and it may become ready later.
+With `#on-timeout=start`, or after a minute in a state of `auto.one_minute`, a node is skipped: the
+gate no longer waits for it. This never changes its value, so it cannot make a group ready. The gate
+still probes it, and it may become ready later.
 """
 
 from collections.abc import Iterator
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
+from service_precheck.auto import one_minute
+from service_precheck.auto.one_minute import SkipReason
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.port_poll import PortPolls
@@ -59,6 +62,8 @@ class Pacing:
         self.refused_until = begun
         # While `refusals` is not 0, the time of the first of them.
         self.refused_since = begun
+        # The refusals that may count towards a lock of the account. Other failures do not end them.
+        self.strikes = 0
         self.last_attempt = AttemptSummary()
 
 
@@ -109,6 +114,11 @@ class Leaf(_BaseNode):
         self.successes = 0
         # True once a verdict was ready, which proves the target's address and protocol.
         self.has_worked = False
+        # True once a verdict has shown that the host exists.
+        self.has_existed = False
+        # Why the gate will skip the leaf if its state lasts, and the time at which it does so.
+        self.skip_reason: SkipReason | None = None
+        self.skip_time = begun
 
     @property
     def running(self) -> bool:
@@ -120,12 +130,18 @@ class Leaf(_BaseNode):
         """True if the last attempt has succeeded, but `#successes=` requires more."""
         return 0 < self.successes < self.plan.needed_successes
 
+    @property
+    def has_outlasted_minute(self) -> bool:
+        """True if the verdicts have had the same `skip_reason` for a minute."""
+        return self.skip_reason is not None and self.checked >= self.skip_time
+
     def record(self, verdict: Verdict) -> None:
         """Count a new verdict. Only `Tree.note` calls this."""
         self.verdict = verdict
         self.checked = clock.monotonic() - verdict.age
         self.attempts += 1
         self.has_worked |= verdict.ready
+        self.has_existed |= one_minute.shows_host(self.plan.target, verdict)
         if not verdict.ready:
             self.successes = 0
         elif verdict.final:
@@ -147,7 +163,7 @@ class Leaf(_BaseNode):
 
     def can_be_skipped(self) -> bool:
         """Return True if the leaf may be skipped, and time is up or waiting cannot help."""
-        if self.overdue:
+        if self.overdue or self.has_outlasted_minute:
             return True
         verdict = self.verdict
         if verdict is None:
@@ -218,7 +234,14 @@ class Branch(_BaseNode):
 
     def can_be_skipped(self) -> bool:
         """Return True if the group has no member left to wait for."""
-        return self.blocking_members == 0 and not self.expired
+        has_skipped_server = any(leaf.has_outlasted_minute for leaf in self.deciding_members())
+        return (self.blocking_members == 0 or has_skipped_server) and not self.expired
+
+    def deciding_members(self) -> Iterator[Leaf]:
+        """Yield the alternatives in a state of `one_minute` that speaks for the whole group."""
+        for member in self.members if self.group.kind is GroupKind.ANY else ():
+            if isinstance(member, Leaf) and member.skip_reason not in (None, SkipReason.LEFTOVER):
+                yield member
 
     def outlook(self, ignore_deadline: bool) -> Outlook:
         """Return the values that this node can still get."""
@@ -266,6 +289,16 @@ def upwards(node: Node) -> list[Node]:
 def reported(node: Node) -> Node:
     """Return the node under whose name the reports show a node."""
     return node.parent if node.parent is not None and node.parent.products else node
+
+
+def _skip_reason(node: Node) -> str:
+    """Return the reason from `one_minute` for which the gate skips a node, now or soon, or ""."""
+    if isinstance(node, Leaf):
+        return node.skip_reason or ""
+    reasons = [_skip_reason(member) for member in node.members if not member.settled]
+    if reasons and all(reasons):
+        return reasons[0]
+    return next((_skip_reason(leaf) for leaf in node.deciding_members()), "")
 
 
 def can_pass(node: Node, *, ignore_deadline: bool = False) -> bool:
@@ -327,7 +360,7 @@ class Tree:
             goal,
             optional=optional,
             skippable=skippable,
-            is_guess=may_skip and bool(node.found_in),
+            allows_skipping=may_skip,
             once=self._once,
         )
         leaf = Leaf(plan, self._begun)
@@ -346,7 +379,24 @@ class Tree:
         if verdict.final and not verdict.ready:
             self.failures += 1
         leaf.record(verdict)
+        if leaf.plan.has_one_minute_rule:
+            self._note_skip_reason(leaf, verdict)
         self._update(leaf)
+
+    def _note_skip_reason(self, leaf: Leaf, verdict: Verdict) -> None:
+        """Start the minute again, unless the leaf is in the same state as before."""
+        reason = None
+        if not verdict.ready:
+            working = (other.plan.target for other in self.leaves if other.ready)
+            reason = one_minute.skip_reason(
+                leaf.plan.target,
+                verdict,
+                working,
+                has_existed=leaf.has_existed,
+                before=leaf.skip_reason,
+            )
+        if reason is not leaf.skip_reason:
+            leaf.skip_reason, leaf.skip_time = reason, leaf.checked + one_minute.SECONDS
 
     def expire(self, node: Node) -> None:
         """Record that the deadline of a node has passed. This skips or fails the node."""
@@ -409,6 +459,7 @@ class Tree:
             ip=node.pacing.last_attempt.ip,
             found_in=node.plan.target.found_in,
             skip_after=self._skip_after(node),
+            skip_reason=_skip_reason(node),
         )
 
     def _group_state(self, branch: Branch) -> State:
@@ -428,6 +479,7 @@ class Tree:
             members=members,
             kind=branch.group.kind,
             skip_after=self._skip_after(branch),
+            skip_reason=_skip_reason(branch),
         )
         if not branch.products:
             return state
@@ -446,10 +498,12 @@ class Tree:
         )
 
     def _skip_after(self, node: Node) -> float | None:
-        """Return when a deadline skips a node, or the last of its blocking members."""
+        """Return when the gate skips a node, or the last of its blocking members."""
         if node.deadline is not None and not node.plan.skippable:
             return None
         limits = [] if node.deadline is None else [node.deadline - self._begun]
+        deciding = node.deciding_members() if isinstance(node, Branch) else [node]
+        limits += (leaf.skip_time - self._begun for leaf in deciding if leaf.skip_reason)
         if isinstance(node, Branch):
             of_members = latest([self._skip_after(part) for part in node.members if part.blocks])
             if of_members is not None:

@@ -487,10 +487,10 @@ def _parse_targets(targets: tuple[str, ...]) -> Group:
         return parsed(targets, is_monitor=True)
     text = os.environ.get(TARGETS_VARIABLE, "")
     if not text.strip():
-        advice = f'write Monitor("db:5432"), or set {TARGETS_VARIABLE}'
+        advice = f'write Monitor("auto"), or set {TARGETS_VARIABLE}'
         raise _error("", "no target was given", advice)
     root = parse_all(lines(text, TARGETS_VARIABLE), os.environ)
-    root = expanded(root, os.environ, optional=True)
+    root = expanded(root, os.environ, is_monitor=True)
     log_notes(root)
     return root
 

@@ -88,7 +88,7 @@ def _described(subjects: list[Dependency], total: int) -> tuple[str, str]:
         prefix = "all " if count == total else f"{count} of "
         names = f"{total} dependencies"
     else:
-        prefix = "the optional " if first.state.optional and not first.is_up else ""
+        prefix = "the optional " if first.is_optional and not first.is_up else ""
         names = words.listed([dependency.state for dependency in subjects], MAX_NAMED)
     if first.condition == Condition.UNKNOWN:
         return f"no recent result for {prefix}", names

@@ -203,6 +203,11 @@ class Dependency:
         return min(SEVERITY[self.condition], MAX_SEVERITY[self.urgency], key=Severity.rank)
 
     @property
+    def is_optional(self) -> bool:
+        """True if neither readiness nor the urgency says that the application needs it."""
+        return self.state.optional and self.urgency is not Urgency.REQUIRED
+
+    @property
     def message(self) -> str:
         """The reason for the condition, in one sentence without a full stop."""
         seen = NO_ANSWER if self.state.verdict is None else self.state.verdict.seen

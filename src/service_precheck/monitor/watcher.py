@@ -6,9 +6,8 @@ failure. It also probes at once if the application's calls suggest a change.
 
 If a server refuses a login that has worked, somebody has probably rotated the password. Where
 refusals can lock the account, repeating the old password would also lock out the pods that have the
-new one. So the pauses then start at 30 s, and double up to ten minutes. The last verdict stays
-valid meanwhile, and the prober tries a changed password file at once. A worker that takes over
-starts these pauses again. It has just started, so the application logs in again, too.
+new one. So the watcher then waits for ten minutes. The last verdict stays valid meanwhile, and the
+prober tries a changed password file at once. A worker that takes over continues the pause.
 """
 
 from __future__ import annotations
@@ -22,14 +21,14 @@ from dataclasses import replace
 from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine.prober import FOREVER, Prober
-from service_precheck.engine.schedule import MIN_REFUSED_SECONDS, rotated_wait
+from service_precheck.engine.schedule import MIN_REFUSED_SECONDS, ROTATED_SECONDS
 from service_precheck.engine.state import State, warnings
 from service_precheck.engine.tree import Leaf, Node, Tree, walk
 from service_precheck.engine.workers import Workers
 from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock
-from service_precheck.targets.common_options import DESCRIPTION, ON_LOST, RUNBOOK, URGENCY
+from service_precheck.targets.common_options import DESCRIPTION, ON_LOST, OPTIONAL, RUNBOOK, URGENCY
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
@@ -43,6 +42,8 @@ from .requests import weigh_requests
 FAILURES_UNTIL_DOWN = 3
 # Probe a doubtful dependency again after this many seconds.
 DOUBTFUL_RETRY_SECONDS = 1.0
+# After a rotation, the application's calls get this many seconds to show that they still work.
+ROTATION_DOUBT_SECONDS = 30.0
 # Results expire after this many intervals without news.
 EXPIRY_INTERVALS = 3
 # If nothing has changed, post the results of several probes together, at most this many seconds
@@ -105,6 +106,10 @@ class Watcher:
             node: known.get(node.plan.text) or _new_dependency(self._tree.state(node), member)
             for node, member in zip(self._tree.members, root.members, strict=True)
         }
+        self._urgencies = {
+            node: _urgency(member)
+            for node, member in zip(self._tree.members, root.members, strict=True)
+        }
         self._rules = {
             node: _rules(node, limits_of(dependency.state.name), every, is_shared)
             for node, dependency in self._dependencies.items()
@@ -117,6 +122,8 @@ class Watcher:
         self._last_starts: dict[Leaf, float] = {}
         # The time for which calls last requested a probe of each leaf.
         self._triggers: dict[Leaf, float] = {}
+        # When each dependency with a rotated password stops being only doubtful.
+        self._doubts: dict[Node, float] = {}
         self._was_ready = before.was_ready
         for leaf, node in self._members.items():
             leaf.has_worked = self._dependencies[node].last_good is not None
@@ -162,7 +169,10 @@ class Watcher:
         """Probe the dependencies until somebody calls `close`."""
         for leaf in self._tree.leaves:
             if leaf.verdict is None:
-                self._prober.probe_at(leaf, clock.monotonic())
+                pause = self._inherited_pause(leaf)
+                self._prober.probe_at(leaf, clock.monotonic() + pause)
+                if pause:
+                    self._doubts[self._members[leaf]] = clock.monotonic()
         while not self._closed:
             now = clock.monotonic()
             self._expires = now + EXPIRY_INTERVALS * self._every
@@ -170,6 +180,7 @@ class Watcher:
                 self._has_new_tallies = False
                 self._weigh_calls(now)
                 self._weigh_requests(now)
+            self._end_doubts(now)
             for leaf in self._prober.due(now):
                 self._starts[leaf] = now
                 self._prober.start(leaf, FOREVER)
@@ -188,6 +199,26 @@ class Watcher:
                 self._post(self.health())
         self._prober.close()
         self._workers.close()
+
+    def _inherited_pause(self, leaf: Leaf) -> float:
+        """Return the rest of an earlier watcher's pause after a rotation. A file may be newer."""
+        before = self._dependencies[self._members[leaf]]
+        verdict = before.state.verdict
+        if verdict is None or before.checked is None or leaf.plan.credential_files:
+            return 0.0
+        if not _may_lock_out_others(leaf, verdict):
+            return 0.0
+        return ROTATED_SECONDS - min(max(0.0, time.time() - before.checked), ROTATED_SECONDS)
+
+    def _end_doubts(self, now: float) -> None:
+        """Count a refused login as an outage, although no second probe may confirm it yet."""
+        for node in [node for node, end in self._doubts.items() if end <= now]:
+            del self._doubts[node]
+            before = self._dependencies[node]
+            if before.probed == Condition.DOUBTFUL:
+                tally = self._tallies.get(before.state.name) or Tally(before.state.name)
+                after = degradation.weighed(before, Condition.DOWN, tally, self._rules[node], now)
+                self._record(node, after, may_turn=True)
 
     def _weigh_calls(self, now: float) -> None:
         """Update the dependencies with tracked calls, and probe those that may have changed."""
@@ -248,8 +279,9 @@ class Watcher:
             verdict = ready(f"{address} listens, but is too busy to accept a connection")
         may_lock_out = _may_lock_out_others(leaf, verdict)
         if may_lock_out:
-            wait = rotated_wait(leaf.pacing.refusals + 1, leaf.plan.interval or self._every)
+            wait = max(ROTATED_SECONDS, leaf.plan.interval or self._every)
             verdict = verdict.replace(retry_after=wait)
+            self._doubts[self._members[leaf]] = clock.monotonic() + ROTATION_DOUBT_SECONDS
         was_settled = leaf.settled
         self._tree.note(leaf, verdict)
         has_succeeded = leaf.plan.must_be_ready and verdict.ready
@@ -257,9 +289,6 @@ class Watcher:
             self._failures[leaf] = 0
         elif not has_succeeded:
             self._failures[leaf] += 1
-        if may_lock_out and leaf.pacing.refusals:
-            # After a long pause, a second refusal is enough. The first may have been a blip.
-            self._failures[leaf] = max(self._failures[leaf], FAILURES_UNTIL_DOWN)
         # If a watch or a late attempt repeats its verdict, no probe has started.
         self._last_starts[leaf] = self._starts.pop(leaf, clock.monotonic())
         took = clock.monotonic() - self._last_starts[leaf]
@@ -305,6 +334,7 @@ class Watcher:
             before,
             state=state,
             checked=checked,
+            urgency=Urgency.WEAK if self._is_leftover(node) else self._urgencies[node],
             last_good=checked if probed == Condition.UP else before.last_good,
         )
         # If PostgreSQL has answered, the probes of MySQL's port do not count.
@@ -324,6 +354,12 @@ class Watcher:
         tally = self._tallies.get(state.name) or Tally(state.name)
         after = degradation.weighed(after, probed, tally, self._rules[node], now)
         self._record(node, after, may_turn=is_decided or probed != Condition.UNKNOWN)
+
+    def _is_leftover(self, node: Node) -> bool:
+        """Return True for one of several servers if it has no password, and has never existed."""
+        leaves = list(_leaves(node))
+        has_other = len(self._tree.members) > 1 or leaves[0].plan.target.use.has_local_server
+        return node.plan.optional and has_other and all(map(_has_never_existed, leaves))
 
     def _record(self, node: Node, after: Dependency, *, may_turn: bool) -> None:
         """Keep the new state of a dependency. Add a change to its history, and report it."""
@@ -372,14 +408,21 @@ class Watcher:
 
 def _new_dependency(state: State, member: Target | Group) -> Dependency:
     """Return a dependency without any result, with the options of its target or group."""
-    default_urgency = Urgency.WEAK if state.optional else Urgency.REQUIRED
     return Dependency(
         state,
         leaves=member[ON_LOST] == "leave",
-        urgency=Urgency(member[URGENCY] or default_urgency),
+        urgency=_urgency(member),
         description=member[DESCRIPTION],
         runbook=member[RUNBOOK],
     )
+
+
+def _urgency(member: Target | Group) -> Urgency:
+    return Urgency(member[URGENCY] or (Urgency.WEAK if member[OPTIONAL] else Urgency.REQUIRED))
+
+
+def _has_never_existed(leaf: Leaf) -> bool:
+    return leaf.plan.target.use.may_be_leftover and not (leaf.has_existed or leaf.has_worked)
 
 
 def _rules(node: Node, limits: CallLimits, every: float, is_shared: bool) -> degradation.Rules:

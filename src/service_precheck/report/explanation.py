@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 
 from service_precheck.auto.found_targets import Discovery, settings_behind
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import InvalidInput, NotReady
 from service_precheck.core.text import counted, seconds
 from service_precheck.engine import schedule
 from service_precheck.net.addresses import is_address
@@ -57,13 +57,17 @@ def explained(node: Node, files: Files) -> Iterator[str]:
         yield from (f"    {line}" if line else "" for line in explained(member, files))
 
 
-def explained_auto(auto: Target, found: Discovery, advice: str) -> Iterator[str]:
+def explained_auto(
+    auto: Target, found: Discovery, errors: list[InvalidInput], advice: str
+) -> Iterator[str]:
     """Yield the lines about the servers that `auto` has found, or else the `advice`."""
     yield str(auto)
     for node in found.targets:
         yield _line("found", node.name if isinstance(node, Target) else node.with_member_names())
         yield _line("", f"in {', '.join(settings_behind(node))}")
         yield from _lines("note", (note for target in leaves(node) for note in target.notes))
+        if not next(leaves(node)).expects_writes:
+            yield _line("note", "it seems to be a replica, so it need not take writes")
         yield from _withheld(next(leaves(node)))
     if not found.targets:
         yield _line("found", f"nothing; {advice}")
@@ -71,10 +75,11 @@ def explained_auto(auto: Target, found: Discovery, advice: str) -> Iterator[str]
         yield _line("skipped", f"{name}: {reason}")
     if found.service_links:
         yield _line("skipped", f"{counted(found.service_links, 'variable')} of service links")
+    yield from _lines("error", (f"the gate exits with status 2: {e.problem}" for e in errors))
     if auto[LOGIN]:
-        yield _line("ready proves", "each server answers, and accepts the login that is shown")
+        yield _line("ready proves", "each server accepts the login that is shown, and takes writes")
     else:
-        yield _line("ready proves", "each server answers; the gate sends no credentials")
+        yield _line("ready proves", "each server answers, and does not report that it is read-only")
     yield from _options(auto)
 
 
@@ -134,20 +139,19 @@ def _target(target: Target, files: Files) -> Iterator[str]:
         yield _line("hint", target.unusable.correction)
         return
     yield _line("parts", ", ".join(_parts(target)))
-    if target.inference:
+    check = target.inference and target.inference.check
+    if target.inference and target.inference.settings:
         yield _line("variables", ", ".join(target.inference.settings))
-    if target.inference and target.inference.check is Check.ANSWER:
+    if check is Check.ANSWER:
         yield _line("ready proves", "the server answers; the gate sends no credentials")
         yield from _withheld(target)
         yield from _schedule(target)
         return
-    # Both texts describe the scheme. An option can weaken or reverse them, as #insecure and #absent
-    # do.
-    scope = "by default: " if target.given or target.query else ""
-    yield _line("ready proves", f"{scope}{scheme.proves}")
-    yield _line("does not prove", f"{scope}{scheme.not_proves}")
-    if scope:
-        yield _line("note", "your options take precedence over these defaults")
+    if check is Check.WRITTEN_PORT:
+        yield _line("ready proves", "the server answers, and does not report that it is starting")
+        yield _line("does not prove", "that it accepts a login; tcp:// checks only the port")
+    else:
+        yield from _proof(target)
     yield from _options(target)
     yield from _schedule(target)
     if scheme.name == "mongodb" and target[SRV]:
@@ -156,6 +160,18 @@ def _target(target: Target, files: Files) -> Iterator[str]:
         for host in dict(target.hosts) or ([target.host] if target.host else ()):
             if not is_address(host):
                 yield from _names(target, host, files)
+
+
+def _proof(target: Target) -> Iterator[str]:
+    """Yield what a ready verdict proves, and what it does not."""
+    scheme = target.scheme
+    # Both texts describe the scheme. An option can weaken or reverse them, as #insecure and #absent
+    # do.
+    scope = "by default: " if target.given or target.query else ""
+    yield _line("ready proves", f"{scope}{scheme.proves}")
+    yield _line("does not prove", f"{scope}{scheme.not_proves}")
+    if scope:
+        yield _line("note", "your options take precedence over these defaults")
 
 
 def _parts(target: Target) -> Iterator[str]:
@@ -180,7 +196,8 @@ def _parts(target: Target) -> Iterator[str]:
 
 def _options(target: Target) -> Iterator[str]:
     """Yield the options that have a value, then the names of the others."""
-    options = target.scheme.options + target.scheme.common
+    is_port = target.inference and target.inference.check is Check.WRITTEN_PORT
+    options = (() if is_port else target.scheme.options) + target.scheme.common
     texts = {option.name: _given(option, target) or _default(option, target) for option in options}
     yield from _lines("options", filter(None, texts.values()))
     if unset := [name for name, text in texts.items() if not text]:

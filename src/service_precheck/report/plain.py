@@ -18,6 +18,7 @@ from . import suffix
 from .output import write_log
 from .words import (
     advice,
+    because,
     ended_by,
     has_expired,
     leaves,
@@ -151,9 +152,11 @@ class Plain:
         if self._has_announced_limit or not (left := self._starts_anyway_in()):
             return
         self._has_announced_limit = True
-        is_guessed = any(state.found_in for state in leaves(blocking(self._gate.states())))
-        advice = "; to prevent that, add #required to auto" if is_guessed else ""
-        self._lines(f"note: the application starts anyway in {left}{advice}")
+        blocked = leaves(blocking(self._gate.states()))
+        is_guessed = any(state.found_in for state in blocked)
+        advice = "; to prevent that, write auto#required" if is_guessed else ""
+        why = next(filter(None, map(because, blocked)), "")
+        self._lines(f"note: the application starts anyway in {left}{why}{advice}")
 
     def _starts_anyway_in(self) -> str:
         gate = self._gate

@@ -6,8 +6,8 @@ KiB. It is updated at most every 10 seconds.
 
 A gate that opens leaves its result there, which `why` and `lint` read without the gate's log:
 
-    open after 1 min: started without redis://cache:6379
-    redis://cache:6379: skipped [name-not-found] {found-in=REDIS_URL}
+    open after 1 min: started without nats://mq
+    nats://mq: skipped, because its setting seems to be a leftover [name-not-found] {found-in=MQ}
     amqp://mq:5672/: login not checked: there is no password for AMQP_HOST
     waited 12 s for postgresql://db:5432, last cause: starting
 
@@ -29,7 +29,7 @@ from service_precheck.system import clock, threads
 from service_precheck.system.files import NONBLOCKING
 
 from . import suffix
-from .words import leaves, name, reasons, sentence
+from .words import because, leaves, name, reasons, sentence
 
 MAX_LOG_BYTES = 1024
 UPDATE_SECONDS = 10.0
@@ -127,7 +127,7 @@ class TerminationLog:
 
 def _skipped_line(state: State) -> str:
     """Return the line about a target without which the gate has opened."""
-    text = f"{name(state)}: skipped [{state.cause or Cause.NOT_READY}]"
+    text = f"{name(state)}: skipped{because(state)} [{state.cause or Cause.NOT_READY}]"
     fields = {suffix.FOUND_IN: ",".join(state.found_in)} if state.found_in else {}
     return suffix.with_fields(text, name(state), fields)
 

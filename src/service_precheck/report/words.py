@@ -64,10 +64,15 @@ def reason(state: State) -> str:
 
 def _consequence(state: State) -> str:
     if state.skipped:
-        return "; the gate no longer waits for it"
+        return f"; the gate no longer waits for it{because(state)}"
     if has_expired(state):
         return ", and its timeout has expired"
     return ""
+
+
+def because(state: State) -> str:
+    """Return the clause that says why the gate skips a dependency without a timeout, or ""."""
+    return f", because {state.skip_reason}" if state.skip_reason else ""
 
 
 def shown_members(state: State) -> tuple[State, ...]:
@@ -141,9 +146,10 @@ def sentence(outcome: Outcome) -> str:
     blocked = blocking(outcome.states)
     if outcome.status is ExitStatus.RESTART:
         refused = [state for state in leaves(blocked) if state.cause in PASSWORD_CAUSES]
+        what = "the password" if refused else "the settings"
         return (
             f"restarting {took} to read the variables again, "
-            f"because the password for {listed(refused, MAX_NAMED)} may have changed"
+            f"because {what} for {listed(refused or blocked, MAX_NAMED)} may have changed"
         )
     if not blocked:
         were = passed(outcome.states)
@@ -223,7 +229,7 @@ def advice(outcome: Outcome) -> str:
     if not blocking(outcome.states):
         action = "raise --timeout, because the gate checks targets once more before it opens"
     if outcome.status is ExitStatus.RESTART:
-        action = "correct the Secret or the account; the kubelet restarts the gate on its own"
+        action = "correct the Secret or the server; the kubelet restarts the gate on its own"
     return f"{command_name()} exits with status {outcome.status}. What to do: {action}"
 
 

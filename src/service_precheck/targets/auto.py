@@ -22,9 +22,11 @@ class _Pattern(Option[tuple[str, ...]]):
         return mask(text) if set(text) & set("@=?") else text
 
 
-LOGIN = Option("login", FLAG, "also log in to each server, with the application's settings", False)
+LOGIN = Option(
+    "login", FLAG, "log in with the application's settings; =false sends no password", True
+)
 REQUIRED = Option(
-    "required", FLAG, "wait for all servers without a timeout, and fail if there are none", False
+    "required", FLAG, "never start without a server, and fail if there is none", False
 )
 IGNORE = _Pattern(
     "ignore", TEXT, "a variable, HOST or HOST:PORT to drop; * is a wildcard", many=True
@@ -35,12 +37,12 @@ FILE = Option(
 
 
 def _read_timeout(text: str) -> float:
-    """Read a duration. People write `0` or `never` for the effect of `#required`."""
+    """Read a duration. People write `0` or `never` for the default."""
     try:
         return DURATION.read(text)
     except UsageError as error:
         found = error.errors[0]
-        advice = f"{found.correction}; to wait for ever, write auto#required without #timeout"
+        advice = f"{found.correction}; to wait for ever, remove #timeout"
         raise invalid(found.problem, advice) from None
 
 
@@ -63,8 +65,9 @@ SCHEME = Scheme(
     AUTO,
     Form.OBJECT,
     _probe,
-    proves="the databases, caches, queues and search servers in the environment variables answer",
-    not_proves="that they accept the application's credentials, unless you add #login",
+    proves="the databases, caches, queues and search servers in the environment variables accept "
+    "the application's login, and take writes",
+    not_proves="that the application's tables exist, or that its user may write to them",
     example="auto#ignore=REDIS_HOST",
     options=(
         LOGIN,
@@ -73,8 +76,7 @@ SCHEME = Scheme(
         FILE,
         TIMEOUT.replace(
             kind=ValueKind(DURATION.shape, _read_timeout, DURATION.write),
-            meaning="start without a server after this long, or fail with #required (default: 1m "
-            "for Redis and Memcached, 3m for others, and never with #required or --timeout)",
+            meaning="start without a server after this long, or fail with #required",
         ),
         OPTIONAL.replace(meaning="report the servers, but do not wait for them"),
         INTERVAL,
@@ -87,4 +89,7 @@ SCHEME = Scheme(
 def merged(nodes: Iterable[Node]) -> Target:
     """Return one `auto` with the options of all that are among the nodes."""
     given = tuple(pair for node in nodes if is_auto(node) for pair in node.given)
+    if (LOGIN.name, False) in given:
+        # No other list of targets may undo this.
+        given += LOGIN.given(False)
     return Target(SCHEME, host=AUTO, bare=True, given=given)

@@ -7,8 +7,10 @@ from typing import NamedTuple
 class Check(Enum):
     """How much the gate checks at a server that discovery has found."""
 
-    # Any answer is enough, as for plain `auto`. The gate sends no credentials.
+    # Any answer is enough, as with `#login=false`. The gate sends no credentials.
     ANSWER = auto()
+    # The same for a `HOST:PORT` that the user has written.
+    WRITTEN_PORT = auto()
     # The server must answer in the scheme's protocol before it gets the credentials.
     PROTOCOL_THEN_LOGIN = auto()
     # A driver's string shows the protocol, but the application may add TLS in its code. So the
@@ -16,6 +18,38 @@ class Check(Enum):
     REPLY_THEN_LOGIN = auto()
     # The probe runs as for a target that the user has written.
     LOGIN = auto()
+
+
+class Writes(Enum):
+    """Whether the application writes to a server, according to its settings."""
+
+    # The gate does not ask whether the server takes writes.
+    NO = auto()
+    # The setting has a special purpose, as in `REPORTS_DB_URL`, so it may name a replica.
+    PERHAPS = auto()
+    YES = auto()
+
+
+class Use(NamedTuple):
+    """What `auto` assumes about the application's use of a server. `Use()` assumes nothing.
+
+    writes: unless NO, a server that rejects writes is not ready.
+    has_other_user: True if another setting logs in to the same server as another user.
+    has_one_minute_rule: True if `auto.one_minute` applies.
+    may_be_leftover: True if the settings have no password for the server.
+    has_local_server: True if the application also has SQLite, or a server at a Unix socket.
+    is_own_container: True for `localhost` in a container.
+    """
+
+    writes: Writes = Writes.NO
+    has_other_user: bool = False
+    has_one_minute_rule: bool = False
+    may_be_leftover: bool = False
+    has_local_server: bool = False
+    is_own_container: bool = False
+
+
+NO_ASSUMPTIONS = Use()
 
 
 class NoLogin(NamedTuple):
@@ -32,7 +66,9 @@ class NoLogin(NamedTuple):
 
 
 class Inference(NamedTuple):
-    """How to probe a target that discovery has put together from the application's settings.
+    """How to probe a target whose protocol the user has not written.
+
+    Discovery has put it together from the application's settings, or it is only `HOST:PORT`.
 
     settings: the names of the settings that it has used. The first one has the address.
     assumed_product: such as "MySQL", if no setting shows the kind of the database. The server then
@@ -44,6 +80,8 @@ class Inference(NamedTuple):
     user_may_be_password: True for `redis://WORD@cache`, even beside a separate password.
     lacks_tls_mode: True if neither the settings nor the options choose how much TLS to require.
     has_own_sslcert: True if `#sslcert=` comes from the driver's string, and not from PGSSLCERT.
+    names_authority: True if the settings name both a mode that verifies, and the authority's file.
+    spares_account: True if the gate must not use a method whose refusals can lock the account.
     """
 
     settings: tuple[str, ...] = ()
@@ -56,3 +94,5 @@ class Inference(NamedTuple):
     user_may_be_password: bool = False
     lacks_tls_mode: bool = False
     has_own_sslcert: bool = False
+    names_authority: bool = False
+    spares_account: bool = False

@@ -15,7 +15,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.system.extras import Requirement
 
 from .common_options import ATTEMPT_TIMEOUT, COMMON, NAME
-from .inference import Check, Inference
+from .inference import NO_ASSUMPTIONS, Check, Inference, Use, Writes
 from .option import AnyOption, Given, Option, Settable
 from .query import MAX_UNMASKED_LENGTH, masked_query, query_secrets
 from .spelling import IN_PATH, quoted, swallows_target, written_userinfo
@@ -181,7 +181,9 @@ class Target(Immutable):
     unusable: the problem with a variable, if `#on-timeout=start` skips it. Such a target has no
         address, and its probe only reports this problem.
     found_in: the settings in which `auto` has found the target; none if the user has written it.
-    inference: set for the targets of `auto`, and for a whole `env(NAME)` that names a server.
+    inference: set for the targets of `auto`, for a whole `env(NAME)` that names a server, and for
+        `HOST:PORT` at the port of a backing service.
+    use: what `auto` assumes about the application.
     is_password_inserted: True if `password` is the value of a variable, or a part of one. It may
         be empty.
     """
@@ -205,6 +207,7 @@ class Target(Immutable):
         unusable: InvalidInput | None = None,
         found_in: tuple[str, ...] = (),
         inference: Inference | None = None,
+        use: Use = NO_ASSUMPTIONS,
         is_password_inserted: bool = False,
     ) -> None:
         self.scheme: Final = scheme
@@ -222,6 +225,7 @@ class Target(Immutable):
         self.unusable: Final = unusable
         self.found_in: Final = found_in
         self.inference: Final = inference
+        self.use: Final = use
         self.is_password_inserted: Final = is_password_inserted
         found = {*secrets, password.reveal(), *query_secrets(query, scheme.query)}
         if len(user) > MAX_UNMASKED_LENGTH and self.user_may_be_token():
@@ -233,7 +237,7 @@ class Target(Immutable):
 
     def _meaning(self) -> dict[str, object]:
         """Return the fields that say what the target requires."""
-        incidental = ("apart", "secrets", "notes", "inference", "is_password_inserted")
+        incidental = ("apart", "secrets", "notes", "inference", "use", "is_password_inserted")
         return {name: value for name, value in vars(self).items() if name not in incidental}
 
     def __hash__(self) -> int:
@@ -259,10 +263,16 @@ class Target(Immutable):
         return any(map(self.is_set, self.scheme.needs_login))
 
     @property
+    def expects_writes(self) -> bool:
+        """True if `auto` assumes that the application writes to this server."""
+        return self.use.writes is not Writes.NO
+
+    @property
     def attempt_seconds(self) -> float:
         """The timeout of one attempt."""
         inference = self.inference or Inference()
-        may_be_other_protocol = inference.check is Check.ANSWER or inference.assumed_product
+        is_anonymous = inference.check in (Check.ANSWER, Check.WRITTEN_PORT)
+        may_be_other_protocol = is_anonymous or inference.assumed_product
         second_try = SECOND_TRY_SECONDS if may_be_other_protocol else 0.0
         return self[ATTEMPT_TIMEOUT] or self.scheme.attempt_timeout + second_try
 
@@ -351,7 +361,8 @@ class Target(Immutable):
     def has_password_from_variable(self) -> bool:
         """True if a password comes from the environment, which never changes in a process."""
         names_variable = any(name.endswith("password-env") for name, _ in self.given)
-        return names_variable or self.is_password_inserted
+        is_empty = bool(self.inference and self.inference.empty_password)
+        return names_variable or self.is_password_inserted or is_empty
 
     def user_may_be_token(self) -> bool:
         """Return True if the user before the host may be a secret."""

@@ -1,4 +1,4 @@
-"""With `auto#login`, real applications start only after their user and their database exist."""
+"""With `auto`, real applications start only after their user and their database exist."""
 
 import sys
 from collections.abc import Callable
@@ -33,13 +33,13 @@ MARIADB_STEPS = {
 def assert_only_login_waits(
     application: list[str], env: dict[str, str], sql: Callable[[str], object], steps: dict[str, str]
 ) -> None:
-    """Check that the application fails after `auto`, but succeeds after `auto#login`."""
-    control = run("auto", "--", *application, command=CLI, env=env, timeout=PATIENCE)
+    """Check that the application fails after `auto#login=false`, but succeeds by default."""
+    control = run("auto#login=false", "--", *application, command=CLI, env=env, timeout=PATIENCE)
     assert control.status == 1, control
-    # Both servers name the user that they refuse. `auto` never sends this name.
+    # Both servers name the user that they refuse. The gate has not sent this name.
     assert "shopper" in control.stderr, control
 
-    with Gate("auto#login", "--", *application, command=CLI, env=env) as gate:
+    with Gate("--", *application, command=CLI, env=env) as gate:
         for cause, statement in steps.items():
             gate.wait_output(cause, PATIENCE)
             sql(statement)

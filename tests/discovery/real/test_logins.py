@@ -36,7 +36,7 @@ def login(prefix: str, address: str, **more: str) -> dict[str, str]:
 
 def cause(variables: dict[str, str]) -> str | None:
     """Return the cause on which both forms agree. If they are ready, they have logged in."""
-    forms = ("auto#login", f"env({next(iter(variables))})")
+    forms = ("auto", f"env({next(iter(variables))})")
     first, second = (ask_with(form, **variables) for form in forms)
     assert first.cause == second.cause, (first, second)
     assert not first.login_unchecked
@@ -58,9 +58,9 @@ def test_postgresql(tmp_path: Path) -> None:
 
         variables["POSTGRES_DB"] = "shop"
         assert (cause(variables), works(f"{place}shop")) == ("no-such-database", False)
-        proposed = ask_with("auto#login", **variables).hint.rpartition(" ")[2]
+        proposed = ask_with("auto", **variables).hint.rpartition(" ")[2]
         assert ask_with(proposed, **variables).ready
-        server.sql("CREATE DATABASE shop")
+        server.sql("CREATE DATABASE shop OWNER app")
         (tmp_path / "password").write_text(variables.pop("POSTGRES_PASSWORD"))
         assert cause(variables | {"POSTGRES_PASSWORD_FILE": f"{tmp_path}/password"}) is None
 
@@ -70,11 +70,11 @@ def test_a_password_with_another_prefix() -> None:
     with PostgreSQL() as server:
         variables = login("POSTGRES", server.address)
         variables["DB_HOST"] = variables.pop("POSTGRES_HOST")
-        done = run("auto#login", env=variables)
+        done = run("auto", env=variables)
         assert done.status == 0
         (warning,) = (line for line in done.stderr.splitlines() if " warning: " in line)
         proposed = warning.rpartition(" ")[2].replace("USER_VARIABLE", "POSTGRES_USER")
-        targets = ("auto#login", proposed.replace("PASSWORD_VARIABLE", "POSTGRES_PASSWORD"))
+        targets = ("auto", proposed.replace("PASSWORD_VARIABLE", "POSTGRES_PASSWORD"))
         assert "[auth-refused]" in run("check", *targets, command=CLI, env=variables).stdout
         server.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
         done = run(*targets, env=variables)
@@ -87,10 +87,10 @@ def test_hints_name_the_setting(enter: Enter) -> None:
         ("POSTGRES", enter(PostgreSQL()).address),
         ("MYSQL", enter(MariaDB()).place),
     ):
-        verdict = ask_with("auto#login", **login(prefix, address, PASSWORD=""))
-        assert verdict.hint.startswith(f"{prefix}_PASSWORD is empty")
+        verdict = ask_with("auto", **login(prefix, address, PASSWORD=""))
+        assert verdict.hint.startswith(f"the password in {prefix}_PASSWORD is empty")
     cache = enter(Redis("--requirepass", PASSWORD))
-    for form in ("auto#login", "env(REDIS_HOST)"):
+    for form in ("auto", "env(REDIS_HOST)"):
         verdict = ask_with(form, **login("REDIS", cache.place, TLS="true"))
         assert "REDIS_TLS" in verdict.hint
         assert "redis://" not in verdict.hint
@@ -114,7 +114,7 @@ def test_a_password_with_a_line_break() -> None:
         written = f"postgresql://app@{server.address}/postgres#password-env=POSTGRES_PASSWORD"
         place = f"host=127.0.0.1 port={server.port} dbname=postgres user=app"
         assert not works(f"{place} password='{PASSWORD}\n'")
-        for target in (written, "auto#login", "env(POSTGRES_HOST)"):
+        for target in (written, "auto", "env(POSTGRES_HOST)"):
             done = run("check", target, command=CLI, env=variables)
             assert (done.status, "hint: the password ends with a line" in done.stdout) == (1, True)
 
@@ -124,7 +124,7 @@ def test_postgresql_with_a_false_certificate(authority: Authority) -> None:
     with PostgreSQL("log_connections=on", authority=authority) as server:
         variables = login("POSTGRES", server.address, SSLMODE="verify-full")
         assert ask_with("env(POSTGRES_HOST)", **variables).cause == "tls-untrusted"
-        done = run("auto#login", env=variables)
+        done = run("auto", env=variables)
         assert (done.status, done.stderr.count("the gate does not log in")) == (0, 1)
         assert "env(POSTGRES_HOST)#ca=PATH" in done.stderr
         assert '"app"' not in server.log
@@ -139,10 +139,10 @@ def test_postgresql_without_the_tls_that_another_setting_demands() -> None:
         parts = login("DB", server.address, TYPE="postgres")
         assert not works(url)
         both = parts | {"DATABASE_URL": url}
-        done = run("--timeout=2s", "auto#login", "env(DATABASE_URL)#role=primary", env=both)
+        done = run("--timeout=2s", "auto", "env(DATABASE_URL)#role=primary", env=both)
         assert done.status == 124
         for variables in (both, parts | {"PG_SSL": "true"}):
-            done = run("auto#login#ignore=DATABASE_URL", env=variables)
+            done = run("auto#ignore=DATABASE_URL", env=variables)
             assert done.status == 0
             assert done.stderr.count("the gate does not log in") == 1
         assert '"app"' not in server.log
@@ -159,7 +159,7 @@ def test_a_healthy_postgresql_with_contradicting_settings() -> None:
             f"host=127.0.0.1 port={server.port} user=app password='{PASSWORD}' dbname=postgres"
         )
         variables = login("POSTGRES", server.address, SSL="false", SSL_MODE="require")
-        done = run("auto#login", env=variables)
+        done = run("auto", env=variables)
         assert done.status == 0
         assert "env(POSTGRES_HOST)#tls=prefer" in done.stderr
         assert "accepts the login" in ask_with("env(POSTGRES_HOST)#tls=prefer", **variables).seen
@@ -214,18 +214,18 @@ def test_redis(enter: Enter) -> None:
         server.client("wrong").ping()
     server.stop()
     # The cause changes when the sentinel notices the outage.
-    until(lambda: ask_with("auto#login", **sentinels).cause is Cause.NO_LEADER)
+    until(lambda: ask_with("auto", **sentinels).cause is Cause.NO_LEADER)
     assert cause(sentinels | {"REDIS_PASSWORD": PASSWORD}) == "no-leader"
     assert not ask_with("env(REDIS_HOST)", REDIS_HOST=server.place).ready
 
 
-@pytest.mark.parametrize("target", ["auto#login", "env(REDIS_HOST)"])
+@pytest.mark.parametrize("target", ["auto", "env(REDIS_HOST)"])
 def test_the_monitor(target: str, enter: Enter) -> None:
     """It notices that the server no longer accepts the application's password."""
     server = enter(Redis("--requirepass", PASSWORD))
     variables = {"REDIS_HOST": server.place, "REDIS_PASSWORD": PASSWORD}
     with patch.dict(os.environ, variables), closing(Monitor(target, every=0.1)) as monitor:
-        name = f"redis://:***@{server.place}/"
+        name = "127.0.0.1" if target == "auto" else f"redis://:***@{server.place}/"
         monitor.start()
         until(lambda: monitor[name] is True)
         server.tell("CONFIG", "SET", "requirepass", "rotated", password=PASSWORD)

@@ -46,8 +46,8 @@ def assert_ready(variable: str, *values: str) -> None:
 
 
 def warns(variable: str, value: str) -> bool:
-    """Return True if `auto#login` opens with a warning, because the server requires a login."""
-    verdict = ask_with("auto#login", **{variable: value})
+    """Return True if `auto` opens with a warning, because the server requires a login."""
+    verdict = ask_with("auto", **{variable: value})
     assert verdict.ready, verdict
     assert verdict.login_unchecked == bool(verdict.warning)
     return verdict.login_unchecked

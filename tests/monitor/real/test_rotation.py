@@ -37,7 +37,7 @@ def is_locked(server: MariaDB) -> bool:
 
 @pytest.mark.parametrize(
     ("pods", "seconds", "locks"),
-    [(1, 70, False), (1, 450, False), (1, 460, True), (3, 30, False), (3, 40, True)],
+    [(1, 2400, False), (1, 2410, True), (3, 600, False), (3, 610, True), (5, 10, True)],
 )
 def test_when_the_old_password_locks_the_account(
     pods: int, seconds: int, locks: bool, monkeypatch: pytest.MonkeyPatch

@@ -40,7 +40,7 @@ def test_errors(url: str, expected_text: str) -> None:
         parse(url)
 
 
-@pytest.mark.parametrize("text", ["auto#login", "env(MESSENGER_TRANSPORT_DSN)", "{}"])
+@pytest.mark.parametrize("text", ["auto", "env(MESSENGER_TRANSPORT_DSN)", "{}"])
 @pytest.mark.parametrize(
     ("path", "vhosts"),
     [

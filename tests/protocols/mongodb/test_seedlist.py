@@ -179,7 +179,9 @@ def test_a_member_with_a_short_name(names: ScriptedDNS, start: str) -> None:
         assert names.count("mongo-1.mongo.dev") == 0
 
 
-@pytest.mark.parametrize("text", ["auto", "auto#login", "env(MONGO_URL)#insecure", "{}#insecure"])
+@pytest.mark.parametrize(
+    "text", ["auto#login=false", "auto", "env(MONGO_URL)#insecure", "{}#insecure"]
+)
 def test_another_service_name(names: ScriptedDNS, authority: Authority, text: str) -> None:
     """Each check uses the driver's record, even the one after a certificate has failed."""
     url = f"mongodb+srv://{NAME}/?SRVServiceName=shop-db"

@@ -434,7 +434,7 @@ def test_errors_of_pgpool(
         pytest.param(message(b"R", b"\0\0\0\x0aSCRAM-SHA-256\0\0"), True, id="scram"),
         pytest.param(message(b"R", b"\0\0\0\5salt"), True, id="md5"),
         pytest.param(message(b"R", b"\0\0\0\3"), False, id="clear text"),
-        pytest.param(b"", False, id="unknown"),
+        pytest.param(b"", True, id="before any password"),
     ],
 )
 def test_refusals_that_lock_no_account(ask: Ask, request_: bytes, locks_no_account: bool) -> None:

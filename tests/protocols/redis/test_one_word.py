@@ -32,7 +32,7 @@ def logins_at(server: Server) -> int:
     return sum(connection.received.count(b"AUTH") for connection in server.connections)
 
 
-@pytest.mark.parametrize("text", ["auto#login", "env(REDIS_URL)", "{}"])
+@pytest.mark.parametrize("text", ["auto", "env(REDIS_URL)", "{}"])
 @pytest.mark.parametrize(
     ("login", "cause", "count"),
     [(AS_PASSWORD, None, 1), (AS_USER, None, 2), (b"", "auth-refused", 2)],
@@ -67,7 +67,7 @@ def test_doubts_apply_to_the_word(setting: str) -> None:
         assert "tulip7" not in f"{target} {doubt_in(target)}"
 
 
-@pytest.mark.parametrize("text", ["auto#login", "env(REDIS_URL)"])
+@pytest.mark.parametrize("text", ["auto", "env(REDIS_URL)"])
 @pytest.mark.parametrize(
     ("password", "login", "count"),
     [
@@ -91,7 +91,7 @@ def test_a_wrong_separate_password() -> None:
     """The gate does not fall back to the default user, which may need no password."""
     with Server(accepting(AS_PASSWORD)) as server:
         variables = {"REDIS_URL": f"redis://{WORD}@{server.address}", "REDIS_PASSWORD": "wrong"}
-        assert ask_with("auto#login", **variables).cause == "auth-refused"
+        assert ask_with("auto", **variables).cause == "auth-refused"
 
 
 def test_explain_masks_the_word() -> None:

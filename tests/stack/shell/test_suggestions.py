@@ -8,7 +8,7 @@ import pytest
 
 from harness.command_line import understand
 from service_precheck.core.errors import UsageError, suggestion
-from service_precheck.stack.shell.suggestions import suggest, suggest_for_variables
+from service_precheck.stack.shell.suggestions import suggest
 from tests.protocols.kube.documented import TRANSLATIONS
 
 
@@ -127,13 +127,6 @@ def test_unclear_goals(start: str) -> None:
 def test_a_loop_with_an_unknown_program() -> None:
     """The message refers to the documentation."""
     assert "guides/wait-scripts" in str(suggest(["until ./check; do sleep 1; done"]))
-
-
-def test_variables() -> None:
-    """Some tools read their targets from variables."""
-    error = suggest_for_variables({"WAIT_HOSTS": "a:1, b:2", "WAIT_AFTER": "5"})
-    assert str(error).endswith("write a:1 b:2 (this suggestion leaves out WAIT_AFTER)")
-    assert suggest_for_variables({"WAIT_AFTER": "5"}) is None
 
 
 @pytest.mark.parametrize(

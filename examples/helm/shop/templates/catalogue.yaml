@@ -23,7 +23,7 @@ spec:
       initContainers:
         - name: precheck
           image: {{ .Values.precheck.image }}
-          args: ["--timeout=5m", "auto#login#required"]
+          args: ["auto"]
           env: {{- include "shop.env" . | nindent 12 }}
           securityContext: {{ toJson .Values.securityContext }}
       containers:

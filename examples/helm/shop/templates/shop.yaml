@@ -20,7 +20,7 @@ spec:
           securityContext: {{ toJson .Values.securityContext }}
         - name: precheck
           image: {{ .Values.precheck.image }}
-          args: ["--timeout=5m", "env(DB_HOST)#migration-dir=/migrations"]
+          args: ["env(DB_HOST)#migration-dir=/migrations"]
           env: {{- include "shop.env" . | nindent 12 }}
           volumeMounts: [{name: migrations, mountPath: /migrations}]
           securityContext: {{ toJson .Values.securityContext }}

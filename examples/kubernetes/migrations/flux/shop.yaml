@@ -12,7 +12,7 @@ spec:
       annotations:
         # The files come from the pod's own image, so each version waits for its own schema.
         service-precheck/wait-for: |
-          auto#login
+          auto
           env(DATABASE_URL)#migration-dir=/app-image/app/migrations
     spec:
       automountServiceAccountToken: false

@@ -205,7 +205,7 @@ def _with_reader(
 def _without_reader(
     addresses: list[Address], user: str = "", password: Password = NO_PASSWORD
 ) -> Connection:
-    """Return the connection of plain `auto`, with the credentials unless it only checks a port."""
+    """Return the anonymous connection, with the credentials unless it only checks a port."""
     connection = connection_to(addresses[0]._replace(uses_tls=False))
     if connection.scheme:
         connection = connection._replace(user=user, password=password)

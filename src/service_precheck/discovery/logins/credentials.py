@@ -39,6 +39,8 @@ _AUTH_SOURCES = ("authsource", "authdb", "authenticationdatabase")
 _PRIMARIES = ("master", "mastername", "masterset")
 # Some applications insert the value into a URL.
 _DEFAULT_VHOSTS = ("/", "%2F", "%2f")
+# A template has left the place for the password empty, as in `redis://:@cache`.
+_EMPTY_IN_URL = r"[\w+:-]+://[^/@:]*:@"
 # This file of libpq lists the passwords of several servers.
 _PGPASSFILE = "PGPASSFILE"
 
@@ -124,13 +126,21 @@ def supplement(index: ServerIndex, address: Key, own: Connection) -> Supplement:
     auth_source, sentinels = partners.auth_source(), partners.sentinels()
     others = (sentinels.primary, sentinels.user, sentinels.password, auth_source)
     has_secret = has_password or login.password or login.password_file or own.password_variable
+    # Without a user, a driver may use a default account, or none.
+    has_account = own.user or login.user.value or not LOGIN_RULES[service.name].needs_user
+    lacks_password = has_account and not has_secret
+    empty_password = partners.empty_password() if lacks_password else ""
+    if lacks_password and re.match(_EMPTY_IN_URL, index.settings.values[address.name]):
+        empty_password = address.name
+        if LOGIN_RULES[service.name].allows_empty_password and own.user:
+            password_source = password_source or address.name
     sources = Sources(
         of_address,
         user=login.user.source,
         password=password_source,
         database=database.source,
         others=tuple(field.source for field in others if field.source),
-        empty_password="" if has_secret else partners.empty_password(),
+        empty_password=empty_password,
     )
     return Supplement(login, database, auth_source, sentinels, sources)
 

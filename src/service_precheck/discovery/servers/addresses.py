@@ -59,10 +59,43 @@ class Skip(Exception):
 
     # False if the user or the settings rule out the server, so that nobody has to act.
     needs_attention = True
+    # True if the setting explains why the gate has nothing to check, so that this is not an error.
+    explains_absence = False
+
+
+class Broken(Skip):
+    """Raised if the gate must not go on without a setting. `advice` says what to correct."""
+
+    def __init__(self, reason: str, advice: str) -> None:
+        super().__init__(reason)
+        self.advice = advice
+
+
+class OutOfReach(Skip):
+    """Raised if a setting names a server that the application can use, but the gate cannot."""
+
+    explains_absence = True
 
 
 class Unneeded(Skip):
     """Raised if the application does not need a server."""
+
+    needs_attention = False
+    explains_absence = True
+
+
+class Local(OutOfReach):
+    """Raised for a server behind a Unix socket."""
+
+
+class Embedded(Local):
+    """Raised for a database without a server, such as SQLite."""
+
+    needs_attention = False
+
+
+class NoDestination(Skip):
+    """Raised if a setting has an address for another purpose than connecting to it."""
 
     needs_attention = False
 
@@ -71,12 +104,6 @@ class Replaced(Skip):
     """Raised if a written target checks the server."""
 
     needs_attention = False
-
-
-class LoginReplaced(Replaced):
-    """A written target checks the server, but without the login that the user has asked for."""
-
-    needs_attention = True
 
 
 class Address(NamedTuple):
@@ -216,13 +243,13 @@ def _in_string(text: str) -> list[Address]:
         connection = reader.read(Text(text), {})
         readings = reader.readings_of(Text(text), {})
     except connectors.IgnoredHost as error:
-        raise Skip(error.errors[0].problem) from None
+        raise OutOfReach(error.errors[0].problem) from None
     except UsageError:
         raise _unreadable(text) from None
     if connection.socket:
-        raise Skip(_SOCKET)
+        raise Local(_SOCKET)
     if any(setting.error == FOR_EACH_HOST for setting in connection.unsupported):
-        raise Skip("it seems to have credentials for each host; name the hosts as targets")
+        raise OutOfReach("it seems to have credentials for each host; name the hosts as targets")
     if not connection.hosts or _may_have_later_hosts(connection):
         raise Skip(UNREADABLE)
     scheme = connection.scheme
@@ -262,7 +289,7 @@ def _may_have_later_hosts(connection: Connection) -> bool:
 def _in_list(value: str) -> list[Address]:
     """Return the addresses in `a:1,b:2`, in a JSON list, or in `a:1/path?query`."""
     if value.startswith("/"):
-        raise Skip(_SOCKET)
+        raise Local(_SOCKET)
     if value.startswith(('["', "['")):
         value = re.sub("[\"']", "", value[1:-1])
     hosts, _, query = value.partition("?")
@@ -295,7 +322,7 @@ def _host_and_port(text: str) -> tuple[str, int | None]:
 
 
 def _unreadable(text: str) -> Skip:
-    return Skip(UNEXPANDED if has_reference(text) else UNREADABLE)
+    return OutOfReach(UNEXPANDED) if has_reference(text) else Skip(UNREADABLE)
 
 
 def _checked(host: str) -> str:

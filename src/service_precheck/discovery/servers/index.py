@@ -14,7 +14,7 @@ from service_precheck.discovery.settings.names import (
     around_host,
     key_named,
 )
-from service_precheck.discovery.settings.placeholders import has_reference
+from service_precheck.discovery.settings.placeholders import has_reference, is_placeholder
 from service_precheck.discovery.settings.values import Settings
 from service_precheck.discovery.settings.words import (
     CATEGORIES,
@@ -28,6 +28,10 @@ from .addresses import (
     DATABASE_FILES,
     UNEXPANDED,
     Address,
+    Embedded,
+    Local,
+    NoDestination,
+    OutOfReach,
     Place,
     Skip,
     Unneeded,
@@ -35,6 +39,7 @@ from .addresses import (
     has_backing_scheme,
     with_direct_tls,
 )
+from .no_address import broken_address, names_embedded_database
 
 MAX_VALUE_LENGTH = 16_384
 _BY_PORT = {port: service for service in BACKING_SERVICES for port in service.ports}
@@ -43,6 +48,9 @@ _BY_SHARED_PORT = {port: service for service in BACKING_SERVICES for port in ser
 USUAL_DATABASES = (_BY_PORT[5432], _BY_PORT[3306])
 _SQL_SERVER = _BY_PORT[1433]
 S3 = service_named("s3")
+_PORTS = ("port", "portnumber", "hostport")
+_SWITCHED_OFF = "another setting switches it off"
+_URL_WITHOUT_HOST = r"[\w+:-]+://([^/]*@)?([/?]|$)"
 _URL_WITHOUT_PORT = re.compile(r"\w+://[\w.-]+/?")
 
 
@@ -52,7 +60,7 @@ class ServerIndex:
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         # The addresses, or the reason to skip the setting
-        self._parsed: dict[Key, list[Address] | str] = {}
+        self._parsed: dict[Key, list[Address] | Skip] = {}
 
     def addresses(self, key: Key) -> list[Address]:
         """Return the backing services in a setting, each with a port. Raises Skip."""
@@ -60,10 +68,10 @@ class ServerIndex:
             try:
                 self._parsed[key] = _servers_in(self.settings, key)
             except Skip as reason:
-                self._parsed[key] = str(reason)
+                self._parsed[key] = reason
         parsed = self._parsed[key]
-        if isinstance(parsed, str):
-            raise Skip(parsed)
+        if isinstance(parsed, Skip):
+            raise parsed.with_traceback(None)
         return parsed
 
     def readable(self, name: str) -> list[Address]:
@@ -84,23 +92,43 @@ def servers_for_auto(index: ServerIndex, name: str) -> list[Address]:
     Raises Skip if the setting seems to be about one, but yields none.
     """
     key, settings = key_named(name), index.settings
-    is_expected = key.is_address and bool(key.backing_service or key.category)
     try:
         # Object stores are often far away, and few applications need them to start.
         found = [address for address in index.addresses(key) if address.service is not S3]
-    except Skip:
-        if is_expected or has_backing_scheme(settings.values[name]):
-            raise
-        return []
-    if found and key.is_no_destination:
-        raise Unneeded("its name shows that the application does not connect to it")
-    if found and is_switched_off(settings, key):
-        raise Unneeded("another setting switches it off")
-    if is_expected and not found and has_reference(settings.values[name]):
-        raise Skip(UNEXPANDED)
-    if is_expected and not found and settings.values[name]:
-        raise Skip("it is not the address of a database, cache, queue or search server")
+    except Skip as reason:
+        return _without_address(settings, key, reason)
+    if not found:
+        return _without_address(settings, key, None)
+    if key.is_no_destination:
+        raise NoDestination("its name shows that the application does not connect to it")
+    if is_switched_off(settings, key):
+        raise Unneeded(_SWITCHED_OFF)
     return found
+
+
+def _without_address(settings: Settings, key: Key, unreadable: Skip | None) -> list[Address]:
+    """Raise Skip for a setting that should have had a server. For any other, return none."""
+    value = settings.values[key.name]
+    if key.meaning is not Meaning.CREDENTIAL and names_embedded_database(key, value):
+        raise Embedded("it names a database without a server")
+    is_expected = key.is_address and bool(key.backing_service or key.category)
+    if is_expected and not value and key.says_host and _partners(settings, key, "password"):
+        raise Skip("it is empty")
+    if not (value and (is_expected or (unreadable and has_backing_scheme(value)))):
+        return []
+    is_needed = not (key.is_no_destination or key.backing_service is S3)
+    if is_needed and (
+        broken := broken_address(settings, key.name, _partners(settings, key, *_PORTS))
+    ):
+        raise Unneeded(_SWITCHED_OFF) if is_switched_off(settings, key) else broken
+    if re.match(_URL_WITHOUT_HOST, value) and unreadable and not unreadable.explains_absence:
+        raise Local("it has no host, so it means a Unix socket or the driver's default")
+    is_url = "://" in value
+    if (is_placeholder(value) and not is_url) or (has_reference(value) and not unreadable):
+        raise OutOfReach(UNEXPANDED)
+    # The application may use a product that the gate does not know, or resolve `op://` on its own.
+    kind = OutOfReach if is_url and is_needed else Skip
+    raise unreadable or kind("it is not the address of a database, cache, queue or search server")
 
 
 def port_beside(settings: Settings, name: str) -> tuple[str, int] | None:
@@ -183,17 +211,19 @@ def _complete(settings: Settings, key: Key, address: Address) -> list[Address]:
     if key.category is Category.DATABASE and key.meaning is not Meaning.URL:
         return assuming(address, *USUAL_DATABASES)
     if key.category:
-        raise Skip("the settings show neither its port nor its protocol")
+        # A URL would have a scheme, so this is a word such as `changeme`.
+        kind = Skip if key.meaning is Meaning.URL else OutOfReach
+        raise kind("the settings show neither its port nor its protocol")
     return []
 
 
 def _with_port(settings: Settings, key: Key, address: Address) -> Address:
     """Return an address with the port from a setting such as `DB_PORT`. Raises Skip."""
-    for name, text in _partners(settings, key, "port", "portnumber", "hostport").items():
+    for name, text in _partners(settings, key, *_PORTS).items():
         if port := read_port(text):
             return address._replace(port=port, partners=(name,))
-        if has_reference(text):
-            raise Skip("its port is a placeholder that the gate cannot replace")
+        if has_reference(text) or is_placeholder(text):
+            raise OutOfReach("its port is a placeholder that the gate cannot replace")
         raise Skip("the setting for its port is not a port number")
     return address
 

@@ -12,10 +12,21 @@ from service_precheck.connections.hosts import Host
 from service_precheck.discovery.settings.values import shown
 from service_precheck.net.addresses import host_port, is_address
 
-from .addresses import MAX_ALTERNATIVES, Address, Place, Replaced, Skip, Unneeded
+from .addresses import (
+    MAX_ALTERNATIVES,
+    Address,
+    Broken,
+    OutOfReach,
+    Place,
+    Replaced,
+    Skip,
+    Unneeded,
+)
 from .index import ServerIndex, servers_for_auto
 
 MAX_TARGETS = 50
+REPLACED = "an explicit target replaces it"
+_IGNORED = "#ignore= drops it"
 _CACHES = ("redis", "sentinel", "memcached")
 
 
@@ -29,6 +40,11 @@ class Guess(NamedTuple):
     def places(self) -> set[Place]:
         """Each host with its port."""
         return {address.place for address in self.addresses}
+
+    @property
+    def hosts(self) -> set[str]:
+        """The hosts, without their ports."""
+        return {host for host, _ in self.places}
 
     @property
     def is_cache(self) -> bool:
@@ -63,10 +79,11 @@ def search(
             for addresses in _by_server(servers_for_auto(index, name)):
                 guess = Guess(_wanted(name, addresses, ignored, pod), (name,))
                 if shown(name) in explicit or not guess.places.isdisjoint(explicit):
-                    raise Replaced("an explicit target replaces it")
+                    raise Replaced(REPLACED)
                 _add(guess, guesses)
         except Skip as reason:
-            skipped[shown(name)] = reason
+            is_dropped = reason.needs_attention and _matches(ignored, name)
+            skipped[shown(name)] = Unneeded(_IGNORED) if is_dropped else reason
     return Findings(guesses, skipped)
 
 
@@ -84,20 +101,23 @@ def _wanted(
     """Return the alternatives that the gate should probe. Raises Skip if there are none."""
     wanted = [address for address in addresses if not _is_ignored(name, address, ignored)]
     if not wanted:
-        raise Unneeded("#ignore= drops it")
+        raise Unneeded(_IGNORED)
     for host in (address.host for address in wanted):
         if host in ("0.0.0.0", "::"):
             raise Unneeded("it is an address to listen on")
         if pod is not None and (is_loopback(host) or host in pod or host.partition(".")[0] in pod):
-            raise Skip("it names this pod")
+            raise OutOfReach("it names this pod")
     return wanted[:MAX_ALTERNATIVES]
 
 
 def _is_ignored(name: str, address: Address, patterns: tuple[str, ...]) -> bool:
-    texts = (name.lower(), address.host, host_port(address.host, address.port or 0))
+    return _matches(patterns, name, address.host, host_port(address.host, address.port or 0))
+
+
+def _matches(patterns: tuple[str, ...], *texts: str) -> bool:
     # In a pattern, brackets enclose an IPv6 address, not a set of characters.
     globs = (pattern.lower().replace("[", "[[]") for pattern in patterns)
-    return any(fnmatchcase(text, glob) for glob in globs for text in texts)
+    return any(fnmatchcase(text.lower(), glob) for glob in globs for text in texts)
 
 
 def is_loopback(host: str) -> bool:
@@ -110,13 +130,20 @@ def is_loopback(host: str) -> bool:
 def _add(guess: Guess, guesses: list[Guess]) -> None:
     """Add a guess, or merge it with one for the same server. Raises Skip if there are too many."""
     for position, other in enumerate(guesses):
-        if guess.places <= other.places or other.places <= guess.places:
+        if _may_be(guess, other) or _may_be(other, guess):
             better = min(other, guess, key=_vagueness)
             guesses[position] = Guess(better.addresses, other.settings + guess.settings)
             return
     if sum(len(other.addresses) for other in (*guesses, guess)) > MAX_TARGETS:
-        raise Skip(f"auto checks at most {MAX_TARGETS} addresses")
+        advice = "name the servers as targets in place of auto"
+        raise Broken(f"auto checks at most {MAX_TARGETS} addresses", advice)
     guesses.append(guess)
+
+
+def _may_be(vague: Guess, exact: Guess) -> bool:
+    """Return True if both have the same hosts, and one only leaves their port open."""
+    leaves_open = vague.addresses[0].is_assumed and exact.places < vague.places
+    return (leaves_open and vague.hosts == exact.hosts) or vague.places == exact.places
 
 
 def _vagueness(guess: Guess) -> tuple[int, bool]:
@@ -130,9 +157,8 @@ def connection_to(address: Address) -> Connection:
     tls = Demands(Tls.ENCRYPTED)
     # Several applications may share such an address, and `/` may lead to the one that waits.
     may_be_shared = address.has_path and address.port in (80, 443)
-    if service and service.serves_http and not service.probe and not may_be_shared:
-        # A proxy in front of it would keep a connection open, even without a server.
-        service = service_named("http")
+    if service and not may_be_shared:
+        service = service_named(service.anonymous_scheme)
     if service is None or not service.probe or address.is_native_port:
         return Connection("tls", hosts, demands=tls) if address.uses_tls else Connection("", hosts)
     if address.is_srv and not is_address(address.host):

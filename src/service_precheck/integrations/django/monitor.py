@@ -34,7 +34,7 @@ class ProjectMonitor(Monitor):
         self._error: UsageError | None = None
         try:
             self._project = read_project()
-            self._root = expanded(self._project.root(), os.environ, optional=True)
+            self._root = expanded(self._project.root(), os.environ, is_monitor=True)
         except UsageError as error:
             self._project, self._error = Project(), error
             self._root = self._project.root()

@@ -59,8 +59,7 @@ def explain(error: ServerError, user: str = "") -> NotReady:
     elif code == 530 and ("limit (" in text or "maximum allowed" in text):
         cause = Cause.OVERLOADED
     elif cause == Cause.FORBIDDEN:
-        grant = "`rabbitmqctl set_permissions -p VHOST USER '^$' '^$' '^$'`"
-        hint = f"give the user access to the vhost: {grant}"
+        hint = "give the user its permissions on the vhost, with `rabbitmqctl set_permissions`"
     elif code == 541 and "is down" in text:
         hint = "find the reason in the broker's log, then run `rabbitmqctl restart_vhost -p VHOST`"
     # A broker without the vhost is still there.

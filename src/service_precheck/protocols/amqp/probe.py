@@ -137,7 +137,7 @@ def _check(target: Target, client: Client, password: str, vhost: str) -> Verdict
         _close_quietly(client)
         raise
     alarm = _leave(client, broker)
-    if not target[ALARMS]:
+    if not (target[ALARMS] or (alarm and target.expects_writes)):
         if alarm:
             proofs.append(f"publishers are blocked: {alarm}")
         return Verdict(None, ", ".join(proofs), read_only=bool(alarm))
@@ -147,7 +147,7 @@ def _check(target: Target, client: Client, password: str, vhost: str) -> Verdict
     if alarm:
         seen = f"{opened} but blocks publishers: {alarm}"
         hint = "free memory or disk space on the node that `rabbitmq-diagnostics alarms` names"
-        raise client.stream.keep(blocked(Cause.ALARM, seen, hint))
+        raise client.stream.keep(NotReady(Verdict(Cause.ALARM, seen, hint, client_may_fix=True)))
     return ready(", ".join([*proofs, "no alarm"]))
 
 

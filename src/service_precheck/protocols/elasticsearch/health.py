@@ -4,19 +4,25 @@ The checks return a part of the ready verdict, which may be empty. They raise No
 that send a request also raise ServerError.
 """
 
+from collections.abc import Iterator
+
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import counted
+from service_precheck.core.verdict import Verdict
 from service_precheck.targets.target import Target
 
-from .client import MAX_STATE_BYTES, Client, Json, count, nested, quoted, text
+from .client import MAX_STATE_BYTES, Client, Json, ServerError, count, nested, quoted, text
 from .options import INDEX, NODES, STATUS, WRITABLE, is_pattern
 
 # A cluster sets these two blocks on itself. The IDs come from the classes GatewayService and
 # NoMasterBlockService.
 NOT_RECOVERED, NO_MASTER = "1", "2"
+# A node sets this block on its indexes when its disk is nearly full. See IndexMetadata.
+DISK_FULL = "12"
 WRITE_BLOCKS = ("metadata", "read_only", "read_only_allow_delete", "write")
+_FREE_DISK = "free disk space: the server sets this block when a disk is nearly full"
 
 
 def check_state(target: Target, state: Json, name: str, peer: str) -> str:
@@ -91,7 +97,7 @@ def _newest_of_stream(name: str, indexes: Json) -> list[str]:
 
 def check_writes(target: Target, state: Json, name: str, written: list[str], peer: str) -> str:
     """Look for blocks on the cluster, and on the indexes that receive the writes to `name`."""
-    blocks, indexes = nested(state, "blocks", "global"), nested(state, "metadata", "indices")
+    indexes = nested(state, "metadata", "indices")
     write_blocks = []
     hint = ""
     for index in written:
@@ -99,12 +105,8 @@ def check_writes(target: Target, state: Json, name: str, written: list[str], pee
             if block in WRITE_BLOCKS and value in ("true", True):
                 write_blocks.append(f"{index} has index.blocks.{block}")
                 if block == "read_only_allow_delete":
-                    hint = "free disk space: the server sets this block when a disk is nearly full"
-    for number in blocks:
-        block_of_cluster = nested(blocks, number)
-        levels = block_of_cluster.get("levels")
-        if isinstance(levels, list) and "write" in levels:
-            write_blocks.append(text(block_of_cluster, "description") or f"block {number}")
+                    hint = _FREE_DISK
+    write_blocks += _blocks_of_cluster(state)
     seen = f"writes are blocked: {printable(', '.join(write_blocks), 200)}"
     if not target[WRITABLE]:
         return seen if write_blocks else ""
@@ -113,6 +115,34 @@ def check_writes(target: Target, state: Json, name: str, written: list[str], pee
     if name:
         return f"no block prevents writes to {printable(name, 80)}"
     return "no cluster-wide block prevents writes"
+
+
+def _blocks_of_cluster(state: Json) -> Iterator[str]:
+    """Yield the description of each block that prevents all writes."""
+    blocks = nested(state, "blocks", "global")
+    for number in blocks:
+        block = nested(blocks, number)
+        levels = block.get("levels")
+        if isinstance(levels, list) and "write" in levels:
+            yield text(block, "description") or f"block {number}"
+
+
+def check_write_blocks(client: Client) -> None:
+    """Raise NotReady if the cluster is read-only, or has a full disk.
+
+    No option has asked for this, so a refused request is no reason to wait.
+    """
+    fields = f"blocks.global,blocks.indices.*.{DISK_FULL}.retryable"
+    try:
+        state = client.get(f"/_cluster/state/blocks?filter_path={fields}", MAX_STATE_BYTES)
+    except (ServerError, NotReady):
+        return
+    if blocks := printable(", ".join(_blocks_of_cluster(state)), 200):
+        raise blocked(Cause.READ_ONLY, f"{client.peer}: writes are blocked: {blocks}")
+    indexes = nested(state, "blocks", "indices")
+    if full := [index for index in indexes if DISK_FULL in nested(indexes, index)]:
+        seen = f"{client.peer}: {printable(full[0], 80)} has index.blocks.read_only_allow_delete"
+        raise NotReady(Verdict(Cause.ALARM, seen, _FREE_DISK, client_may_fix=True))
 
 
 def check_health(target: Target, health: Json, peer: str) -> str:

@@ -14,6 +14,7 @@ of these requests:
    for a master, but it never waits for a better status.
 5. If the status is yellow, `GET /_cluster/health` again, for the number of primary shards of the
    indexes. If the target has no index, `GET /_cluster/state` instead, for the running restores.
+6. For `auto`, `GET /_cluster/state`, for the blocks that prevent writes.
 
 The servers reply from memory, without using any shard. The probe does not send `GET /`, because
 servers reply to it with the status 200 even while shards are missing.
@@ -71,6 +72,8 @@ def _check(target: Target, client: Client) -> str:
         health.check_primaries(client, path, seen)
     elif reply["status"] == "yellow":
         health.check_restores(client, seen)
+    if target.expects_writes:
+        health.check_write_blocks(client)
     return ", ".join(filter(None, (seen, *notes)))
 
 
@@ -99,6 +102,7 @@ SCHEMES = (
         ),
         logins=("Basic", "ApiKey", "Bearer", "client certificate"),
         causes=(
+            Cause.ALARM,
             Cause.AUTH_REFUSED,
             Cause.AUTH_REQUIRED,
             Cause.FORBIDDEN,

@@ -67,6 +67,7 @@ _OPTIONS = (
 )
 
 
+@amending(Cause.AUTH_REFUSED, locks_no_account=True)
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the hosts serves, or with `#member` all of them. Raises NotReady."""
     connections.try_tls_files(target, attempt, "h2")

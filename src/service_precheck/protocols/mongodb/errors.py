@@ -94,7 +94,10 @@ def none_suitable(spec: Spec, members: list[Member], failures: dict[HostPort, Ve
         text += f"; and {len(seen) - _MAX_SHOWN_SERVERS} more"
     _, first = obstacles[0]
     inconclusive = any(verdict.inconclusive for verdict in failures.values())
-    return NotReady(Verdict(first.cause, text, first.hint, inconclusive=inconclusive))
+    verdict = Verdict(first.cause, text, first.hint, inconclusive=inconclusive)
+    # A client has to initiate a new set.
+    is_new = any(member.kind == Role.UNCONFIGURED for member in members)
+    return NotReady(verdict.replace(awaits_cluster=is_new))
 
 
 def _unsuitable(member: Member, spec: Spec) -> tuple[Cause, str, str]:

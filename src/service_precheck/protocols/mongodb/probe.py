@@ -167,6 +167,12 @@ def _required_role(member: Member, spec: Spec) -> str:
 def _prove(target: Target, spec: Spec, client: Client, member: Member) -> str:
     """Log in if the target has a user, and send `ping`. Return a description of the results."""
     abilities = {"primary": "reports that it takes writes", "secondary": "serves reads"}
+    if target.expects_writes and not spec.role and member.kind == Role.SECONDARY:
+        # Without a direct connection, the application's driver finds the primary on its own.
+        if not member.primary:
+            raise blocked(Cause.NO_LEADER, f"{client.peer} is {member}, which has no primary")
+        if spec.direct:
+            raise blocked(Cause.READ_ONLY, f"{client.peer} is {member}, not the primary")
     does = abilities.get(_required_role(member, spec), "answers commands")
     if spec.has_login:
         mechanism = log_in(client, spec, credentials.password(target), member)

@@ -12,6 +12,7 @@ from service_precheck.targets.options.security import USER_ALONE
 from .client import ServerError
 
 NEEDS_TLS = 3159
+UNKNOWN_DATABASE = 1049
 # The firewalls of MySQL Enterprise, MaxScale and ProxySQL block a statement with these codes.
 BLOCKED_BY_FIREWALL = (1045, 1141, 1148)
 _CODES = (
@@ -26,7 +27,7 @@ _CODES = (
     (Cause.UNSUPPORTED, (1251,)),
     # The user lacks a privilege for a database, a table, a column or a command.
     (Cause.FORBIDDEN, (1044, 1142, 1143, 1227, 1370)),
-    (Cause.NO_SUCH_DATABASE, (1049,)),
+    (Cause.NO_SUCH_DATABASE, (UNKNOWN_DATABASE,)),
     # A table, column, function or sequence does not exist.
     (Cause.MISSING_OBJECT, (1051, 1054, 1109, 1146, 1176, 1305, 1630, 4091)),
     # The file or the storage engine of a table is missing, or a view uses a missing table.
@@ -47,9 +48,9 @@ _CAUSES = {code: cause for cause, codes in _CODES for code in codes}
 _INVALID_QUERY = {"21": Cause.FAILED, "3D": Cause.FAILED, "42": Cause.FAILED}
 _HINTS = {
     1040: "raise max_connections, or close connections that nobody uses",
-    1044: "run GRANT SELECT ON DATABASE.* TO USER; a missing database gives the same error",
+    1044: "GRANT the user its privileges ON DATABASE.*; a missing database gives the same error",
     1046: "add the database to the target: mysql://HOST/DATABASE",
-    1049: missing_database_hint("information_schema"),
+    UNKNOWN_DATABASE: missing_database_hint("information_schema"),
     1047: "add #galera to see the node's state in its cluster",
     1129: (
         "run FLUSH HOSTS (MariaDB) or TRUNCATE TABLE performance_schema.host_cache (MySQL), "

@@ -36,6 +36,7 @@ from service_precheck.probing import aws, sslcert
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
+from service_precheck.targets.options.readiness import creatable
 from service_precheck.targets.options.schema import COLUMN, PRIVILEGE, TABLE
 from service_precheck.targets.options.security import (
     BEHIND_PROXY,
@@ -200,7 +201,7 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> str:
     galera = target[GALERA]
     proven = []
     if spec.database:
-        server.use(spec.database)
+        _use(target, server, spec.database)
     variables = state.read_variables(server) if galera or spec.role == "primary" else {}
     if galera:
         proven.append(state.check_galera(server, variables, synced=True))
@@ -214,9 +215,24 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> str:
         proven += _check_schema(target, MySqlSession(server, spec.database, attempt), attempt)
     if not proven and not _allows_test_query(server):
         proven.append("accepts the login, but does not allow SELECT 1")
+    elif target.expects_writes and not spec.role and state.check_user_can_write(server):
+        proven.append("takes writes")
     if spec.database:
         proven.insert(0, f"has the database {printable(spec.database)}")
     return ", ".join(proven) or "accepts the login and answers a query"
+
+
+def _use(target: Target, server: Client, database: str) -> None:
+    """Select the database. If it is missing, `auto` asks whether the user could create it."""
+    try:
+        server.use(database)
+    except ServerError as error:
+        if not (target.expects_writes and error.code == errors.UNKNOWN_DATABASE):
+            raise
+        state.check_user_can_write(server)
+        if schema.may_create_database(server, database):
+            raise creatable(errors.explain(error).verdict) from error
+        raise
 
 
 def _allows_test_query(server: Client) -> bool:

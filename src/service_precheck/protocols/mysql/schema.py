@@ -11,7 +11,7 @@ from service_precheck.net.sql import expecting_migration
 from service_precheck.targets.options.schema import split_column
 
 from . import errors
-from .client import ServerError
+from .client import Client, ServerError
 from .session import MySqlSession, identifier
 
 _UNKNOWN_COLUMN = 1054
@@ -19,7 +19,11 @@ _DENIED = (1044, 1142, 1143)
 _JOIN_VIEW_NEEDS_COLUMNS = 1394
 _READ_ONLY_SESSION = 1792
 # The server reports these errors only after it has checked the table's grants.
-_AFTER_GRANTS = (_UNKNOWN_COLUMN, _JOIN_VIEW_NEEDS_COLUMNS, _READ_ONLY_SESSION)
+_AFTER_GRANTS = (
+    *(_UNKNOWN_COLUMN, errors.UNKNOWN_DATABASE),
+    *(_JOIN_VIEW_NEEDS_COLUMNS, _READ_ONLY_SESSION),
+)
+_NEW_TABLE = "service_precheck_never_created (id INT PRIMARY KEY)"
 
 
 @expecting_migration()
@@ -54,7 +58,7 @@ def check_insert(session: MySqlSession, table: str) -> str:
     row = "(service_precheck_unknown) VALUES (NULL)" if is_mariadb else "VALUES ()"
     # A read-only session refuses the statement before the server looks at its columns.
     session.set_read_only(False)
-    is_allowed = _is_allowed(session, f"INSERT INTO {_quoted(table)} {row}")
+    is_allowed = _is_allowed(session.server, f"INSERT INTO {_quoted(table)} {row}")
     session.set_read_only(True)
     if not is_allowed:
         raise session.lacks(f"insert into {table}", f"INSERT ON {_full_name(session, table)}")
@@ -63,20 +67,28 @@ def check_insert(session: MySqlSession, table: str) -> str:
 
 def check_create(session: MySqlSession) -> str:
     """Check that the user may create tables in the target's database."""
-    if not _is_allowed(session, "CREATE TABLE service_precheck_never_created (id INT PRIMARY KEY)"):
+    if not _is_allowed(session.server, f"CREATE TABLE {_NEW_TABLE}"):
         privilege = f"CREATE ON {identifier(session.database)}.*"
         raise session.lacks(f"create tables in {session.database}", privilege)
     return "allows new tables"
 
 
-def _is_allowed(session: MySqlSession, statement: str) -> bool:
+def may_create_database(server: Client, database: str) -> bool:
+    """Return True if the user has CREATE for a missing database, which also covers its tables."""
+    try:
+        return _is_allowed(server, f"CREATE TABLE {identifier(database)}.{_NEW_TABLE}")
+    except ServerError:
+        return False
+
+
+def _is_allowed(server: Client, statement: str) -> bool:
     """Let the server prepare a statement, but never execute it.
 
     The tables of privileges would miss roles, and patterns for the names of databases.
     """
     text = statement.replace("\\", "\\\\").replace("'", "''")
     try:
-        session.server.query(f"PREPARE service_precheck FROM '{text}'")
+        server.query(f"PREPARE service_precheck FROM '{text}'")
     except ServerError as error:
         if error.code in _DENIED:
             return False

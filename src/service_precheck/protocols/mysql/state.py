@@ -17,6 +17,8 @@ from .client import Client, Row, ServerError
 _OFF = ("0", "OFF")
 _RECOVERY = "innodb_force_recovery"
 _SYNTAX_ERROR = 1064
+# The server runs with `read_only`, or in another read-only mode.
+_PREVENTED = (1290, 1836)
 _VARIABLES = (
     *("read_only", "super_read_only", "innodb_read_only", "tx_read_only", "transaction_read_only"),
     *(_RECOVERY, "wsrep_on", "wsrep_provider", "wsrep_reject_queries"),
@@ -64,6 +66,30 @@ def check_writable(server: Client, variables: dict[str, str]) -> str:
         seen = f"{server.peer} rejects writes: {on[0]} is on"
         raise blocked(Cause.READ_ONLY, seen, "" if on == names[-1:] else hint)
     return "takes writes"
+
+
+def check_user_can_write(server: Client) -> bool:
+    """Return True if the server takes this user's writes, and False if that is unknown.
+
+    Raises NotReady. Under `read_only`, the server refuses READ WRITE unless the user is exempt. A
+    proxy sends the whole transaction to the primary. It stays empty, so it writes nothing.
+    """
+    try:
+        server.query("START TRANSACTION READ WRITE")
+        variables = read_variables(server)
+        if uses_galera(variables):
+            check_galera(server, variables, synced=False)
+        server.query("ROLLBACK")
+    except ServerError as error:
+        if error.code in _PREVENTED:
+            seen = f"{server.peer} rejects this user's writes: it is read-only"
+            raise blocked(Cause.READ_ONLY, seen) from error
+        return False
+    # Other products lack some of the variables, and the transaction has already answered this one.
+    known = dict.fromkeys(_VARIABLES, "0") | variables
+    known["read_only"] = "0"
+    check_writable(server, known)
+    return True
 
 
 def check_replication(server: Client, max_lag: float | None) -> str:

@@ -36,8 +36,8 @@ class ServerError(Exception):
 
     # True if the server had already accepted the text of the statement.
     after_parse = False
-    # True if the server had asked for a proof of the password, with SCRAM or MD5.
-    after_challenge = False
+    # True if the server had received the password in clear text.
+    after_clear_text = False
 
     def __init__(self, peer: str, fields: dict[str, str], *, encrypted: bool) -> None:
         super().__init__(fields.get("M", ""))

@@ -109,7 +109,7 @@ def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> Not
         final=cause == Cause.FAILED,
         inconclusive=is_missing,
         # PostgreSQL locks no account. But it may pass a password in clear text to LDAP, which does.
-        locks_no_account=cause == Cause.AUTH_REFUSED and error.after_challenge,
+        locks_no_account=cause == Cause.AUTH_REFUSED and not error.after_clear_text,
     )
     return NotReady(verdict)
 

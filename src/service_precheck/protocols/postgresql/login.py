@@ -13,6 +13,7 @@ from enum import IntEnum
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked, cannot_log_in
 from service_precheck.core.secrets import printable
+from service_precheck.core.verdict import Verdict
 from service_precheck.net import saslprep, scram
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import USER_ALONE
@@ -83,7 +84,7 @@ def log_in(server: Client, target: Target, *, private: bool) -> None:
         for _ in server.rows():
             raise server.invalid("a row before any query")
     except ServerError as error:
-        error.after_challenge = method in (Authentication.SASL, Authentication.MD5)
+        error.after_clear_text = method == Authentication.PASSWORD
         raise
 
 
@@ -96,6 +97,9 @@ def _check_method(server: Client, target: Target, method: int, data: bytes) -> N
         raise _unmet_demand(server, name, "channel binding")
     if allowed and name not in allowed:
         raise _unmet_demand(server, name, " or ".join(allowed))
+    if method == Authentication.PASSWORD and target.inference and target.inference.spares_account:
+        seen = f"{server.peer} may pass the password to a directory that locks accounts"
+        raise cannot_log_in(seen, "write auto#login")
     if name not in _OPTION_VALUES.values():
         raise cannot_log_in(
             f"{server.peer} requires the login method {name}, which is not supported",
@@ -129,7 +133,8 @@ def _send_password(server: Client, target: Target, method: int, data: bytes, pri
         name = _SCRAM if method == Authentication.SASL else name
         seen = f"{server.peer} requires a password for {printable(user)} ({name})"
         hint = f"{USER_ALONE.correction}; without the user, the gate checks only the server"
-        raise blocked(Cause.AUTH_REFUSED, seen, hint)
+        refusal = Verdict(Cause.AUTH_REFUSED, seen, hint, locks_no_account=True)
+        raise NotReady(refusal.replace(login_required=True))
     if method == Authentication.PASSWORD and not private:
         if server.tls:
             raise Unverified

@@ -4,8 +4,8 @@ See "Frontend/Backend Protocol" in PostgreSQL's documentation. The probe speaks 
 protocol, which PostgreSQL 10 and later and their poolers support. It requests TLS (SSLRequest),
 opens a session (StartupMessage), logs in, sends one query, and ends the session (Terminate). With
 `tls=off` or on a Unix socket, it does not request TLS, and with `tls-first`, it starts TLS at once.
-Each option about the schema adds one or two queries. An attempt costs the server one backend
-process.
+Each option about the schema adds one or two queries, as `auto` does. An attempt costs the server
+one backend process.
 
 A backend that waits for a lock does not notice that its client has left. So if a session gets no
 reply in time, the probe keeps the connection, and the next attempts wait on it. The probe cannot
@@ -17,6 +17,7 @@ its state or with a request for a password, and the probe closes the connection.
 log this (see `recv_password_packet` in its `auth.c`), but it would log a wrong password.
 """
 
+import math
 from collections.abc import Iterator
 from contextlib import suppress
 
@@ -35,10 +36,11 @@ from service_precheck.probing import aws, connections, sslcert
 from service_precheck.system import clock
 from service_precheck.system.extras import CRYPTO, Requirement
 from service_precheck.targets.options import security
+from service_precheck.targets.options.readiness import creatable
 from service_precheck.targets.options.schema import COLUMN, PRIVILEGE, TABLE
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import errors, login, schema, state
+from . import errors, login, schema, state, writes
 from .client import Client, ServerError
 from .login import Authentication
 from .options import (
@@ -62,6 +64,8 @@ ALPN = "postgresql"
 QUERY_SHARE = 0.8
 # Give up a kept connection at this age, in seconds, because another server may have taken over.
 MAX_KEPT_SECONDS = 60.0
+# While a database is missing, ask this often whether the user may create it, in seconds.
+PRIVILEGE_CHECK_SECONDS = 15.0
 _TLS_FIRST_HINT = "sslnegotiation=direct and PGSSLNEGOTIATION need PostgreSQL 17 or later"
 NO_REPLY_HINT = (
     "the server may be frozen or overloaded, may wait for a lock, or may not be PostgreSQL; with a "
@@ -69,8 +73,37 @@ NO_REPLY_HINT = (
 )
 
 
+class _CreatePrivilege:
+    """Whether the user may create databases, and the `monotonic()` time until which that counts."""
+
+    is_granted = False
+    expires = -math.inf
+
+
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
+    try:
+        return _probe_with_files(target, attempt)
+    except NotReady as error:
+        is_missing = error.verdict.cause is Cause.NO_SUCH_DATABASE and target.path != "/"
+        if is_missing and target.expects_writes and _may_create_database(target, attempt):
+            raise creatable(error.verdict) from error
+        raise
+
+
+def _may_create_database(target: Target, attempt: Attempt) -> bool:
+    """Ask in the database `postgres`, where Rails, Prisma and Npgsql create theirs."""
+    privilege = attempt.state(_CreatePrivilege)
+    if clock.monotonic() >= privilege.expires:
+        privilege.is_granted = False
+        privilege.expires = clock.monotonic() + PRIVILEGE_CHECK_SECONDS
+        asking = target.replace(path="/postgres").with_option(QUERY, writes.MAY_CREATE_DATABASE)
+        with suppress(NotReady):
+            privilege.is_granted = _probe_with_files(asking, attempt).ready
+    return privilege.is_granted
+
+
+def _probe_with_files(target: Target, attempt: Attempt) -> Verdict:
     return sslcert.following(target, lambda resolved: _probe(resolved, attempt))
 
 
@@ -189,6 +222,8 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
     session = PostgresSession(server, spec, attempt.deadline)
     try:
         proven = [_check_state(spec, server)]
+        if target.expects_writes:
+            proven += _check_writes(target, spec, server)
         proven += _check_schema(target, session, attempt)
         if spec.query:
             _check_query(spec, server, session.set_path, attempt)
@@ -212,6 +247,17 @@ def _check_state(spec: Spec, server: Client) -> str:
             raise
         return "accepts the login, but does not allow SELECT 1"
     return "answers queries"
+
+
+def _check_writes(target: Target, spec: Spec, server: Client) -> Iterator[str]:
+    """Ask the questions of `auto`, and yield a description of a clear answer."""
+    if spec.role != "primary":
+        if not writes.check_writable(server):
+            return
+        yield "takes writes"
+    # The application may name another database in its code, or migrate as its other user.
+    if target.path != "/" and not target.use.has_other_user:
+        writes.check_usable(server)
 
 
 def _check_schema(target: Target, session: PostgresSession, attempt: Attempt) -> Iterator[str]:

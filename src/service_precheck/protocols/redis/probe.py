@@ -6,8 +6,8 @@ sentinel receives SENTINEL MASTER and SENTINEL CKQUORUM. None of these commands 
 
 A server refuses PING in four cases: while it loads its data, while a script blocks it, after a
 failed save (MISCONF), and if it is a replica that must not serve old data. A failed save prevents
-only writes, so the probe ignores it unless the target requires a primary. The probe closes the
-connection without sending QUIT, because this command is deprecated.
+only writes, so the probe ignores it unless the target requires a primary or comes from `auto`.
+The probe closes the connection without sending QUIT, because this command is deprecated.
 
 A server checks permissions first, so a forbidden PING does not show whether it has loaded its data.
 The probe then sends DBSIZE, which needs no key, and which most users with read access may run.
@@ -165,7 +165,7 @@ def _prove(target: Target, client: Client, host: str) -> list[str]:
     if number := database(target):
         client.call("SELECT", str(number))
         proofs.append(f"has database {number}")
-    proofs += _ping(target, client, must_write=role == "primary")
+    proofs += _ping(target, client, must_write=role == "primary" or target.expects_writes)
     if role == "primary":
         proofs.append(_check_primary(target, client))
     elif role or target[LINK]:
@@ -177,7 +177,7 @@ def _prove(target: Target, client: Client, host: str) -> list[str]:
         found = f"has the key {printable(key, 100)}"
         proofs.append(found if owner is client else f"redirects to {owner.peer}, which {found}")
     elif role != "primary" and not target[CLUSTER]:
-        state.check_not_down(client)
+        proofs += state.check_reported_state(client, expects_writes=target.expects_writes)
     return proofs
 
 

@@ -30,6 +30,15 @@ def check_primary(client: Client) -> str:
         is_sentinel = info.role == "sentinel"
         hint = "add #sentinel=NAME to check the primary that it watches" if is_sentinel else ""
         raise blocked(Cause.NOT_READY, f"{client.peer} is a {info.role}, not a primary", hint)
+    _check_writes(client, info)
+    if info.text("cluster_enabled") == "1":
+        check_cluster(client, every_slot=False)
+        _check_own_slots(client)
+    return f"takes writes ({info.version})"
+
+
+def _check_writes(client: Client, info: Info) -> None:
+    """Raise NotReady if a server rejects writes for another reason than its role."""
     handover = info.text("master_failover_state")
     if handover not in ("", "no-failover"):
         raise blocked(Cause.READ_ONLY, f"{client.peer} is handing over to a replica ({handover})")
@@ -40,15 +49,11 @@ def check_primary(client: Client) -> str:
     if info.text("paused_actions") in ("write", "all"):
         reason = info.text("paused_reason") or "no reason given"
         raise blocked(Cause.READ_ONLY, f"{client.peer} has paused writes ({reason})")
-    _check_memory(client, info)
     # INFO contains this number only if min-replicas-to-write is set.
     in_sync = info.number("min_slaves_good_slaves")
     if in_sync >= 0:
         _check_replicas(client, in_sync)
-    if info.text("cluster_enabled") == "1":
-        check_cluster(client, every_slot=False)
-        _check_own_slots(client)
-    return f"takes writes ({info.version})"
+    _check_memory(client, info)
 
 
 def _check_memory(client: Client, info: Info) -> None:
@@ -56,12 +61,12 @@ def _check_memory(client: Client, info: Info) -> None:
     limit = info.number("maxmemory")
     used = info.number("used_memory") - max(0, info.number("mem_not_counted_for_evict"))
     if 0 < limit < used and not info.can_evict():
-        raise blocked(
-            Cause.ALARM,
+        seen = (
             f"{client.peer} rejects writes: its memory is full ({used} of {limit} bytes), "
-            f"and its maxmemory-policy {info.text('maxmemory_policy')} evicts nothing",
-            "raise maxmemory, or choose a maxmemory-policy that evicts keys",
+            f"and its maxmemory-policy {info.text('maxmemory_policy')} evicts nothing"
         )
+        hint = "raise maxmemory, or choose a maxmemory-policy that evicts keys"
+        raise NotReady(Verdict(Cause.ALARM, seen, hint, client_may_fix=True))
 
 
 def _check_replicas(client: Client, in_sync: int) -> None:
@@ -99,8 +104,16 @@ def check_replica(client: Client, *, link: bool) -> str:
         since = f" (down for {seconds(down)})" if down >= 0 else ""
         seen = f"{client.peer} has no link to its primary {info.upstream}{since}"
         raise blocked(Cause.REPLICA_LAG, seen)
+    if info.text("master_link_status") != "up" and _has_never_synchronised(info):
+        raise blocked(Cause.STARTING, f"{client.peer} has never had the data of {info.upstream}")
     up = " with its link up" if link else ""
     return f"is a replica of {info.upstream}{up} ({info.version})"
+
+
+def _has_never_synchronised(info: Info) -> bool:
+    """Return True for a replica without a link since its start, and without a saved offset."""
+    has_had_link = info.number("master_link_down_since_seconds") >= 0
+    return not has_had_link and info.number("slave_repl_offset") in (0, 1)
 
 
 def check_sentinel(client: Client) -> str:
@@ -132,33 +145,40 @@ def check_cluster(client: Client, *, every_slot: bool) -> str:
     return f"is in a cluster that serves all {SLOTS} slots"
 
 
-def check_not_down(client: Client) -> None:
-    """Raise NotReady if the server reports that its cluster is down. It still answers PING then.
+def check_reported_state(client: Client, *, expects_writes: bool) -> list[str]:
+    """Raise NotReady if the server reports a state in which it fails, but still answers PING.
 
-    The connection may be closed afterwards.
+    No option has asked for this, so a refused question is no reason to wait. The connection may be
+    closed afterwards.
     """
     try:
-        if not _may_be_in_cluster(client):
-            return
-        info = Info(client.text("CLUSTER", "INFO"))
+        info = _info_if_allowed(client, "default" if expects_writes else "cluster")
+        # Outside a cluster, CLUSTER INFO would raise the server's error count.
+        if info is None or info.text("cluster_enabled") == "1":
+            # Any node will do, because clients follow its redirections.
+            _check_cluster_state(client, Info(client.text("CLUSTER", "INFO")), every_slot=False)
+        elif expects_writes and info.role == "primary":
+            _check_writes(client, info)
+            return ["takes writes"]
+        elif expects_writes and info.text("slave_read_only") == "1":
+            seen = f"{client.peer} is a replica of {info.upstream}, not a primary"
+            raise blocked(Cause.READ_ONLY, seen)
     except ServerError:
-        # The server is not in a cluster, lacks the command, or does not let this user run it.
-        return
+        # The server is not in a cluster, lacks a command, or does not let this user run it.
+        return ["does not report whether it takes writes"] if expects_writes else []
     except NotReady as error:
         # twemproxy closes the connection after a command that it does not know.
-        if error.verdict.cause == Cause.CLOSED_EARLY:
-            return
-        raise
-    _check_cluster_state(client, info, every_slot=False)
+        if error.verdict.cause != Cause.CLOSED_EARLY:
+            raise
+    return []
 
 
-def _may_be_in_cluster(client: Client) -> bool:
-    """Ask INFO first, because outside a cluster, CLUSTER INFO raises the server's error count."""
+def _info_if_allowed(client: Client, section: str) -> Info | None:
     try:
-        return Info(client.text("INFO", "cluster")).text("cluster_enabled") == "1"
+        return Info(client.text("INFO", section))
     except ServerError:
         # The common rule -@dangerous forbids INFO, but not CLUSTER INFO.
-        return True
+        return None
 
 
 def _check_cluster_state(client: Client, info: Info, *, every_slot: bool) -> None:
@@ -168,7 +188,8 @@ def _check_cluster_state(client: Client, info: Info, *, every_slot: bool) -> Non
         assigned = max(0, info.number("cluster_slots_assigned"))
         slots = f"{served} of {SLOTS} slots served, {assigned} assigned"
         hint = f"if this is the Job that forms the cluster, {port_only('that the cluster works')}"
-        raise NotReady(Verdict(Cause.TOO_FEW, f"{seen} ({slots})", hint, urgent=not assigned))
+        verdict = Verdict(Cause.TOO_FEW, f"{seen} ({slots})", hint, urgent=not assigned)
+        raise NotReady(verdict.replace(awaits_cluster=assigned < SLOTS))
     if state != "ok":
         raise blocked(Cause.NOT_READY, seen)
 

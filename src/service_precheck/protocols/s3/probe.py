@@ -27,6 +27,7 @@ from service_precheck.net import http1
 from service_precheck.net.addresses import plain_host
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.aws.sigv4 import Keys
+from service_precheck.net.failures import amending
 from service_precheck.net.http1 import Response, check_header
 from service_precheck.probing import aws, connections
 from service_precheck.system.files import secret_from_environment
@@ -102,6 +103,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput("the bucket is missing", "write HOST:PORT/BUCKET/OBJECT")
 
 
+@amending(Cause.AUTH_REFUSED, locks_no_account=True)
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the server works, and has the bucket and the object that the target names."""
     connections.try_tls_files(target, attempt, "http/1.1")

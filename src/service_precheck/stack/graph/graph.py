@@ -79,15 +79,18 @@ def _with_calls(
 def _calls(dependencies: list[MergedEdge]) -> Iterator[tuple[Stage, Stage]]:
     """Yield the start of each client that can do without its server, with that one's readiness."""
     for dependency in dependencies:
-        if dependency.edge.waits and not dependency.edge.is_limited:
+        edge = dependency.edge
+        # `Startup` may have skipped a server of `auto`.
+        is_guess = edge.wait and edge.wait.guessed_from
+        if edge.waits and not (edge.is_limited or is_guess):
             continue
-        if dependency.category is Category.TELEMETRY and not dependency.edge.waits:
+        if dependency.category is Category.TELEMETRY and not edge.waits:
             continue
         for backend in dependency.backends:
             if not isinstance(backend, Workload):
                 continue
             ready = stages(backend, Milestone.READY)[-1]
-            for start in stages(dependency.edge.client, Milestone.STARTED):
+            for start in stages(edge.client, Milestone.STARTED):
                 yield start, ready
 
 

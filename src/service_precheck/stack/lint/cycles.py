@@ -15,31 +15,37 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import PROBES, Where, Workload
 from service_precheck.stack.model.routing.localhost import late_listener
-from service_precheck.stack.model.start.startup import Link, Startup
+from service_precheck.stack.model.start.startup import Link, Milestone, Startup, stages
 from service_precheck.targets.common_options import OPTIONAL
-from service_precheck.targets.groups import may_start_without, skippable_leaves
+from service_precheck.targets.groups import skippable_leaves
 
 from .findings import Finding, Level, Rule, about_guess, short_form
 
 
 def check_cycles(startup: Startup) -> Iterator[Finding]:
-    """Yield an error for each deadlock, and a warning for each that the timeout of `auto` ends."""
+    """Yield an error for each deadlock, and a warning for each that `auto` ends by skipping."""
     stack = startup.stack
-    for cycle in startup.cycles():
-        yield _deadlock(_from_first_wait(cycle), stack)
-    if not any(_is_limited_guess(wait) for waits in startup.waits.values() for wait in waits):
+    for cycle in map(_from_first_wait, startup.cycles()):
+        finding, wait = _deadlock(cycle, stack), cycle[0].reason
+        if isinstance(wait, ContainerWait) and wait.guessed_from:
+            finding = about_guess(finding, wait)
+        yield finding
+    if not startup.limited_guesses:
         return
     for cycle in Startup(stack, awaits_guesses=True).cycles():
         for start, link in enumerate(cycle):
-            if isinstance(link.reason, ContainerWait) and _is_limited_guess(link.reason):
+            if isinstance(link.reason, ContainerWait) and _is_skipped(link, startup):
                 finding = _deadlock(cycle[start:] + cycle[:start], stack)
-                problem = f"until the timeout of auto, {finding.problem}"
-                yield about_guess(replace(finding, problem=problem), link.reason)
+                problem = f"until auto skips this server, {finding.problem}"
+                finding = replace(finding, level=Level.WARNING, problem=problem)
+                yield about_guess(finding, link.reason)
                 break
 
 
-def _is_limited_guess(wait: ContainerWait) -> bool:
-    return bool(wait.guessed_from) and may_start_without(wait.node)
+def _is_skipped(link: Link, startup: Startup) -> bool:
+    """Return True if a workload starts, because its gate skips this server of `auto`."""
+    starts = stages(link.subject, Milestone.READY)[-1] in startup.reached
+    return starts and (link.subject, link.reason) in startup.limited_guesses
 
 
 def check_local(workload: Workload, stack: Stack) -> Iterator[Finding]:

@@ -6,14 +6,14 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import StrEnum
 
-from service_precheck.auto.found_targets import ignoring
+from service_precheck.auto.hints import ignoring
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.waits import ContainerWait
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.common_options import OPTIONAL
-from service_precheck.targets.groups import Group, GroupKind, Node, leaves, may_start_without
+from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Target
 
 
@@ -61,7 +61,7 @@ DESCRIPTIONS = {
     Rule.ANNOTATION: "An annotation for the gate is invalid, or does not have its effect.",
     Rule.COMMAND_LINE: "Kubernetes or Flux puts a password into a gate's command line.",
     Rule.CYCLE: "Workloads or releases wait for each other.",
-    Rule.EMPTY: "A gate waits for nothing, although its pod uses a backing service.",
+    Rule.EMPTY: "A gate finds no server, so it exits with status 2, or waits for nothing.",
     Rule.FOLDER: "A gate needs a folder, such as that of the migrations, that no mount supplies.",
     Rule.JOB: "A long-running workload waits for a Job, which may be deleted or outdated.",
     Rule.MANIFEST: "A manifest is unreadable or invalid.",
@@ -77,7 +77,7 @@ DESCRIPTIONS = {
     Rule.SELECTOR: "A Service's selector matches no pod.",
     Rule.SHELL: "A container runs a shell in the gate's image, which has none.",
     Rule.SKIPPED: "A pod in the cluster started without a server, because its gate gave up on it.",
-    Rule.TARGET: "A gate has an invalid target or option.",
+    Rule.TARGET: "A gate has an invalid target or option, or `auto` finds a broken address.",
     Rule.TIMEOUT: "An init container's timeout can fail a Job, or is less than two minutes.",
 }
 
@@ -122,13 +122,13 @@ def missing(client: Object, action: str, what: str, near: list[str], *, is_sure:
 def about_guess(finding: Finding, wait: ContainerWait) -> Finding:
     """Return a finding about a target of `auto`, with the option that drops it.
 
-    It is only a warning if the application starts without this target.
+    It is only a warning if the target is optional.
     """
     separator = " If" if finding.remedy.endswith("?") else "; if"
     advice = ignoring(next(leaves(wait.node)))
     remedy = f"{finding.remedy}{separator} it does not need this server, {advice}"
-    is_harmless = may_start_without(wait.node) or wait.node[OPTIONAL]
-    return replace(finding, level=Level.WARNING if is_harmless else finding.level, remedy=remedy)
+    level = Level.WARNING if wait.node[OPTIONAL] else finding.level
+    return replace(finding, level=level, remedy=remedy)
 
 
 def either(choices: Iterable[str | int]) -> str:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import dropwhile
 from posixpath import basename
 
@@ -81,22 +81,6 @@ def suggest(arguments: Sequence[str]) -> InvalidInput | None:
     if advice.targets or has_loop or is_shell or _UDP in advice.left_out:
         return advice.error("this is a command, not a target")
     return None
-
-
-def suggest_for_variables(environment: Mapping[str, str]) -> InvalidInput | None:
-    """Return an error with the targets to write, if variables contain those of another tool."""
-    advice = _Advice()
-    for name, value in environment.items():
-        waits = list(waits_in_variables({name: value}))
-        for wait in waits:
-            advice.add_wait(wait)
-        if value and not waits and re.fullmatch("(WAIT|DEPENDENCY)_[A-Z_]+", name):
-            advice.left_out.append(name)
-    return (
-        advice.error("these environment variables configure another tool, not the gate")
-        if advice.targets
-        else None
-    )
 
 
 def _command_line(arguments: Sequence[str]) -> list[str]:

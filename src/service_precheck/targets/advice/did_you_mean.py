@@ -226,7 +226,7 @@ def unknown_scheme(address: str) -> InvalidInput:
     if meant := _meant_scheme(name, names):
         return InvalidInput(message, f"did you mean {meant}://?", corrected=f"{meant}://{rest}")
     advice = (
-        "write HOST:PORT to check only the port "
+        "write tcp://HOST:PORT to check only the port "
         "(this does not check TLS, credentials or a database), "
         f"or use one of {', '.join(names)}"
     )

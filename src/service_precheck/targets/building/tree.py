@@ -137,7 +137,7 @@ class Builder:
             return
         if any(target.hosts == next(leaves(port_check)).hosts for target in leaves(whole)):
             error = rejection.errors[0]
-            problem = f"HOST:PORT checks only the port, so it has no option #{error.option}"
+            problem = f"HOST:PORT does not log in, so it has no option #{error.option}"
             correction = f"write {host} with the same options"
             raise UsageError(error._replace(problem=problem, correction=correction, corrected=host))
 

@@ -1,5 +1,7 @@
 """The options that say when a server is ready, and that code outside its protocol reads."""
 
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import DURATION, FLAG, LINE, NUMBER, TEXT, choice
 
@@ -48,6 +50,12 @@ VOTERS = Option(
 MIN = Option("min", NUMBER, "how many endpoints or selected objects must be ready")
 ABSENT = Option("absent", FLAG, "ready when the object is gone", False)
 SETTLE = Option("settle", DURATION, "how long a new connection must stay open")
+
+
+def creatable(missing: Verdict) -> NotReady:
+    """Return the exception for a missing database that the user has the privilege to create."""
+    seen = f"{missing.seen}, but the user may create it"
+    return NotReady(missing.replace(seen=seen, client_may_fix=True))
 
 
 def missing_database_hint(built_in: str) -> str:

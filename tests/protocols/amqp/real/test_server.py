@@ -100,7 +100,7 @@ def test_ready(rabbit: RabbitMQ, rest: str, words: str, ask: Ask) -> None:
     assert words in verdict.seen
 
 
-@pytest.mark.parametrize("text", ["auto#login", "env(AMQP_URL)#exchange=amq.topic", "{}"])
+@pytest.mark.parametrize("text", ["auto", "env(AMQP_URL)#exchange=amq.topic", "{}"])
 @pytest.mark.parametrize("path", ["/%2f/messages", "/orders%2Feu/", "/closed/", "/absent/messages"])
 def test_the_first_part_of_the_path(rabbit: RabbitMQ, text: str, path: str) -> None:
     """The gate opens the same vhost as pika, which ignores the rest of the path."""
@@ -313,12 +313,14 @@ def driver_publishes(rabbit: RabbitMQ) -> bool:
 def test_alarms(rabbit: RabbitMQ, resources: tuple[str, ...], ask: Ask) -> None:
     """During an alarm, a target with #alarms is not ready, and pika cannot publish.
 
-    Without #alarms, the target is ready, and the verdict mentions the alarm.
+    Without #alarms, the target is ready, and the verdict mentions the alarm. `auto` waits for a
+    minute.
     """
     assert driver_publishes(rabbit)
     with alarm(rabbit, *resources):
         mentioned = ask(target(rabbit, "#queue=new"))
         blocked = ask(target(rabbit, "#queue=new#alarms"))
+        assert ask_with("auto", AMQP_URL=target(rabbit)).client_may_fix
         assert not driver_publishes(rabbit)
     assert mentioned.ready
     assert mentioned.read_only

@@ -13,7 +13,7 @@ from typing import Any
 import opensearchpy
 import pytest
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.facts import check_version
 from harness.fixtures import Enter
 from harness.opening import opened
@@ -128,6 +128,14 @@ def test_not_ready(node: Node, options: str, cause: str, words: str, ask: Ask) -
     """Each problem leads to its own cause and explanation."""
     verdict = ask(target(node, options))
     assert (verdict.cause, words in verdict.seen) == (cause, True), verdict.seen
+
+
+def test_auto_at_a_full_disk(node: Node) -> None:
+    """The index `kept` has the block that a full disk causes. A reader need not wait."""
+    verdict = ask_with("auto", ES_URL=f"http://{node.place}")
+    assert verdict.cause == "alarm"
+    assert verdict.client_may_fix
+    assert ask_with("auto", ES_READ_URL=f"http://{node.place}").ready
 
 
 def test_needless_login(node: Node, ask: Ask) -> None:

@@ -297,7 +297,7 @@ def test_a_server_with_only_sha_256(ask: Ask) -> None:
             "MONGO_USER": ROOT[0],
             "MONGO_PASSWORD": ROOT[1],
         }
-        for text in ("auto#login", "env(MONGO_HOST)"):
+        for text in ("auto", "env(MONGO_HOST)"):
             assert "accepts the login" in ask_with(text, **variables).seen
             assert ask_with(text, **variables | {"MONGO_USER": "nobody"}).cause == "auth-refused"
         url = f"mongodb://{':'.join(ROOT)}@{server.place}/shop"

@@ -277,6 +277,16 @@ def test_no_primary(three: Three, ask: Ask) -> None:
     assert reads(client(f"{three.url}?replicaSet=rs0"), "secondary")
 
 
+def test_auto_needs_a_primary(three: Three) -> None:
+    """A secondary is enough if the driver finds the primary through it."""
+    secondary = f"mongodb://{three.b.place}/"
+    assert ask_with("auto", MONGO_URL=secondary).ready
+    direct = f"mongodb://{LOGIN}@{three.b.place}/?directConnection=true"
+    assert ask_with("auto", MONGO_URL=direct).cause == "read-only"
+    three.depose()
+    assert ask_with("auto", MONGO_URL=secondary).cause == "no-leader"
+
+
 def test_login_follows_the_read_preference(three: Three, ask: Ask) -> None:
     """With a login, a set without a primary is ready only if the driver can read from it."""
     assert ask(f"mongodb://{LOGIN}@{three.b.place}/").seen.startswith(three.a.place)
@@ -457,6 +467,6 @@ def test_a_single_host_in_java(enter: Enter, ask: Ask) -> None:
     start = f"mongodb://{LOGIN}@{proxy.address}/?serverSelectionTimeoutMS=3000"
     for url in (start, f"{start}&replicaSet=rs0", start.replace("app-secret", "wrong")):
         assert java_connects(url) == (url == start)
-        for text in ("auto#login", "env(SPRING_DATA_MONGODB_URI)"):
+        for text in ("auto", "env(SPRING_DATA_MONGODB_URI)"):
             assert ask_with(text, SPRING_DATA_MONGODB_URI=url).ready == (url == start)
     assert "?directConnection=true" in ask(start).hint

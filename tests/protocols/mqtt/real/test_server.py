@@ -60,7 +60,9 @@ def test_start_and_new_account(tmp_path: Path, enter: Enter) -> None:
         assert not works(broker, "late")
         broker.add_user("late")
         broker.signal(signal.SIGHUP)
-        opened(gate, lambda: works(broker, "late"))
+        # The broker may lock accounts, so the next login comes only after ten seconds.
+        assert gate.wait().status == 0
+        assert works(broker, "late")
     broker.stop(signal.SIGKILL)
     with Gate("--output=json", target) as gate:
         gate.wait_output('"refused"')

@@ -173,7 +173,7 @@ def test_database(ask: Ask, db: MariaDB) -> None:
     assert ask(later).seen == f"{db.place} has the database later ({db.version})"
     assert driver(db, database="later")
     db.sql("DROP DATABASE later")
-    not_ready(ask(f"mysql://poor:geheim-17@{db.place}/shop"), "forbidden", "1044", "GRANT SELECT")
+    not_ready(ask(f"mysql://poor:geheim-17@{db.place}/shop"), "forbidden", "1044", "GRANT")
     assert not driver(db, user="poor", database="shop")
 
 

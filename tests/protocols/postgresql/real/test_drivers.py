@@ -108,7 +108,7 @@ def places(authority: Authority) -> Iterator[dict[str, object]]:
     ):
         for database in (server, plain):
             database.sql(role)
-            database.sql("CREATE DATABASE shop")
+            database.sql("CREATE DATABASE shop OWNER app")
         server.sql("CREATE DATABASE archive")
         server.sql("ALTER DATABASE archive SET default_transaction_read_only = on")
         standby.wait_until(
@@ -219,11 +219,11 @@ def test_direct_tls_behind_a_router(
         {"DATABASE_URL": jdbc},
         {"DATABASE_URL": usual, "PGSSLNEGOTIATION": "direct"},
     ):
-        verdict = ask_with("auto#login", **variables)
+        verdict = ask_with("auto", **variables)
         assert verdict.ready
         assert not verdict.login_unchecked
-        assert ask_with("auto", **variables).login_required
-    untrusted = ask_with("auto#login", DATABASE_URL=direct.replace("require", "verify-full"))
+        assert ask_with("auto#login=false", **variables).login_required
+    untrusted = ask_with("auto", DATABASE_URL=direct.replace("require", "verify-full"))
     assert untrusted.ready
     assert "not trusted" in untrusted.login_reason
 
@@ -268,7 +268,7 @@ def test_a_client_certificate_that_arrives_late(
         url = f"postgresql://{AT}{server.address}/postgres{query}"
         assert not works(url)
         assert ask_with(url).cause == "tls-client-cert"
-        assert "does not exist here" in ask_with("auto#login", DATABASE_URL=url).login_reason
+        assert "does not exist here" in ask_with("auto", DATABASE_URL=url).login_reason
         late.write_text(made.chain.read_text())
         for same in (url, f"{url}&sslmode=prefer"):
             assert works(same)

@@ -136,7 +136,7 @@ def test_refusals_that_lock_no_account(
 def test_a_late_user(plain: PostgreSQL, gate: Callable[..., Gate]) -> None:
     """The pauses stay short, and the refusals do not keep psycopg out."""
     url = f"postgresql://late:{WORD}@{plain.address}/postgres"
-    waiting = gate("-v", "--output=json", "auto#login", env={"DATABASE_URL": url})
+    waiting = gate("-v", "--output=json", "auto", env={"DATABASE_URL": url})
     # With the long pauses, the seventh attempt would come after a minute.
     waiting.wait_output('"attempts":7', timeout=45)
     assert not works(url)

@@ -197,7 +197,7 @@ def test_a_password_without_a_colon(guarded: Redis, word: str) -> None:
     command = [need("redis-cli", "redis-tools"), "-u", url, "PING"]
     connects = "PONG" in subprocess.run(command, capture_output=True, text=True, timeout=30).stdout
     assert connects == (word == "wide-open")
-    for text in ("auto#login", "env(REDIS_URL)", url):
+    for text in ("auto", "env(REDIS_URL)", url):
         verdict = ask_with(text, REDIS_URL=url)
         assert verdict.cause == (None if connects else "auth-refused")
         assert word not in verdict.seen + verdict.hint
@@ -208,8 +208,10 @@ def test_a_name_in_the_path(guarded: Redis) -> None:
     """redis-py ignores it, and so does the gate."""
     url = f"redis://:wide-open@{guarded.place}/messages"
     assert works(redis.Redis.from_url(url).ping)
-    for text in ("auto#login", "env(REDIS_URL)", url):
-        assert ask_with(text, REDIS_URL=url).seen == f"{guarded.place} accepts the password"
+    for text in ("auto", "env(REDIS_URL)", url):
+        verdict = ask_with(text, REDIS_URL=url)
+        assert verdict.ready
+        assert verdict.seen.startswith(f"{guarded.place} accepts the password")
 
 
 def test_verdict_names_the_login(guarded: Redis, ask: Ask) -> None:

@@ -60,7 +60,7 @@ def test_link_comes_up(
     enter(replica)
     assert ask(f"redis://{replica.place}").ready
     started.wait_output("has no link to its primary")
-    assert ask(f"redis://{replica.place}#role=replica").ready
+    assert ask(f"redis://{replica.place}#role=replica").cause == "starting"
     primary.client().config_set("repl-diskless-sync-delay", "0")
     seen = opened(started, lambda: follows(replica))
     assert "replica-lag" in seen
@@ -576,6 +576,6 @@ def test_the_role_of_a_sentinel(make: type[Sentinel], enter: Enter, ask: Ask) ->
     sentinel = enter(make(primary))
     assert sentinel.tell("ROLE") == ["sentinel", [NAME]]
     url = f"sentinel://:tulip7@{sentinel.place}"
-    for text in ("auto#login", "env(CELERY_BROKER_URL)", url, f"{url}#sentinel={NAME}"):
+    for text in ("auto", "env(CELERY_BROKER_URL)", url, f"{url}#sentinel={NAME}"):
         assert ask_with(text, CELERY_BROKER_URL=url).ready
     assert "#sentinel=NAME" in ask(f"redis://{sentinel.place}#role=primary").hint

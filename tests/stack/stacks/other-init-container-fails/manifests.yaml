@@ -44,7 +44,7 @@ spec:
       initContainers:
         - name: precheck
           image: registry.example/service-precheck:0.1.0
-          args: ["postgres:5432"]
+          args: ["tcp://postgres:5432"]
         - name: fix-permissions
           image: busybox:1.37
           command: [sh, -c, "echo 'chown: /data/uploads: Operation not permitted' >&2; exit 1"]

@@ -14,7 +14,7 @@ spec:
       initContainers:
         - name: precheck
           image: registry.example/service-precheck:0.1.0
-          args: ["kafka-0.kafka:9092", "kafka-2.kafka:9092"]
+          args: ["tcp://kafka-0.kafka:9092", "tcp://kafka-2.kafka:9092"]
       containers:
         - name: consumer
           image: busybox:1.37

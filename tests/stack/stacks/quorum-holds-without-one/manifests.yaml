@@ -14,7 +14,7 @@ spec:
       initContainers:
         - name: precheck
           image: registry.example/service-precheck:0.1.0
-          args: ["quorum(zk-0.zk:2181, zk-1.zk:2181, zk-2.zk:2181)", "orders:80"]
+          args: ["quorum(tcp://zk-0.zk:2181, tcp://zk-1.zk:2181, tcp://zk-2.zk:2181)", "orders:80"]
       containers:
         - name: shop
           image: busybox:1.37

@@ -81,7 +81,7 @@ def test_a_ready_server_rejects_the_gate(cause: str, topic: str) -> None:
         expect(snapshot, question, fault, is_ready=True)
 
 
-@pytest.mark.parametrize("target", ["auto#login", "env(DB_HOST)#role=primary"])
+@pytest.mark.parametrize("target", ["auto", "env(DB_HOST)#role=primary"])
 @pytest.mark.parametrize("host", ["api", "db.example.com"])
 def test_the_secret_of_a_discovered_login(target: str, host: str) -> None:
     """The answer names the one Secret with the password, also for a server outside the cluster."""
@@ -103,7 +103,7 @@ def test_the_secret_of_a_discovered_login(target: str, host: str) -> None:
     assert objects_in(ask(snapshot, "web").advice) == ["deployment/web"]
 
 
-@pytest.mark.parametrize("target", ["auto#login", "env(DB_HOST)"])
+@pytest.mark.parametrize("target", ["auto", "env(DB_HOST)"])
 @pytest.mark.parametrize(
     ("ending", "words"),
     [

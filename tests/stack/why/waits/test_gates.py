@@ -188,6 +188,18 @@ def test_an_invalid_line_in_the_annotation() -> None:
     assert "arguments" not in found.text
 
 
+@pytest.mark.parametrize(("seconds", "is_same"), [(2, True), (60, False)])
+def test_a_gate_between_two_rejections(seconds: int, is_same: bool) -> None:
+    """The error still counts while the gate starts again, but not once it has kept running."""
+    snapshot = Snapshot.of("target-mistyped")
+    expected = Snapshot.of("target-mistyped").answer("shop").causes
+    (status,) = snapshot.manifest("Pod", "shop")["status"]["initContainerStatuses"]
+    end = status["state"].get("terminated") or status["lastState"]["terminated"]
+    status["state"] = {"running": {"startedAt": ago(snapshot, seconds)}}
+    status["lastState"] = {"terminated": end}
+    assert (snapshot.answer("shop").causes == expected) == is_same
+
+
 def test_a_gate_that_runs_again() -> None:
     """After RestartAllContainers, the kubelet of 1.36 leaves the condition Initialized true."""
     line = "api:80: connection refused [refused]"

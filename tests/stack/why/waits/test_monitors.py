@@ -13,7 +13,7 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.report import states
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import UP, Fault, cause_kinds, expect
-from tests.stack.why.situations import ago, condition, waiting_for_api
+from tests.stack.why.situations import API_REFUSES, ago, condition, waiting_for_api
 
 WEB_FAILS_ITS_PROBE = Fault(CauseKind.PROBE, "deployment/web", "readiness", "/readyz")
 STOCK = "api:80/#name=stock#on-lost=leave"
@@ -225,11 +225,29 @@ def test_a_monitor_that_stays_ready(target: str, is_cause: bool) -> None:
 
 @pytest.mark.parametrize("is_optional", [True, False])
 def test_a_ready_monitor_with_a_target_from_a_secret(is_optional: bool) -> None:
-    """Only the monitor's line shows whether the target is optional, as a guess of `auto` is."""
+    """Only the monitor's line shows whether the target is optional."""
     state = states.leaf("stock", Cause.AUTH_REFUSED, "GET / returned 401", optional=is_optional)
     (line,) = described(Dependency(state, Condition.DOWN))
     snapshot = as_ready(monitoring(line.removeprefix("down: "), "env(STOCK_URL)", "auto"))
     expect(snapshot, "web", UP if is_optional else refused_login("deployment/web"), is_ready=True)
+
+
+@pytest.mark.parametrize(
+    ("args", "host", "is_cause"),
+    [
+        ((), "api:80", True),
+        (("auto#required",), "api:80", True),
+        (("auto#optional",), "api:80", False),
+        ((), "api:11211", False),
+    ],
+)
+def test_a_server_of_auto(args: tuple[str, ...], host: str, is_cause: bool) -> None:
+    """Its short name leads to its host. Only Memcached and optional servers are not causes."""
+    is_optional = args != ("auto#required",)
+    state = states.leaf("cache", Cause.REFUSED, "no", optional=is_optional, host=host)
+    (line,) = described(Dependency(state, Condition.DOWN))
+    snapshot = as_ready(monitoring(line.removeprefix("down: "), *args))
+    expect(snapshot, "web", API_REFUSES if is_cause else UP, is_ready=True)
 
 
 @pytest.mark.parametrize(("question", "age"), [("", 1), ("web", 1), ("web", 10**6)])

@@ -70,7 +70,7 @@ def _first_error(edge: Edge, stack: Stack) -> Finding | None:
         case NoService():
             return no_service(edge, destination, _default_port(edge, stack), stack)
         case NoPort():
-            return no_port(edge, destination)
+            return no_port(edge, destination, stack)
         case NoPods():
             return no_pods(edge, destination.service, stack)
         case NoSuchPod():

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from service_precheck.stack.lint.findings import Finding, Level, Rule, action_of, either
+from service_precheck.stack.model.containers.resolved import resolved_container
+from service_precheck.stack.model.containers.shown_settings import shown_settings
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoPort, UndeclaredPort, UnknownPortName
 from service_precheck.stack.model.routing.ports import dead_end
 from service_precheck.stack.model.routing.route import Route
@@ -21,14 +24,27 @@ def check_service(service: Service, stack: Stack) -> Iterator[Finding]:
         yield _wrong_target_port(suspicion)
 
 
-def no_port(edge: Edge, fault: NoPort) -> Finding | None:
+def no_port(edge: Edge, fault: NoPort, stack: Stack) -> Finding | None:
     """Return the finding that a Service lacks a port."""
     service = fault.service
     if _may_be_listener(edge, service):
         return None
     problem = f"it {action_of(edge)}, but {service} does not have {_phrase(edge, fault.port)}"
     remedy = f"use {either(service.ports)}"
-    return Finding(_level(edge), Rule.PORT, edge.client, problem, remedy, f"{service}:{fault.port}")
+    level = Level.WARNING if _may_have_hidden_port(edge, stack) else _level(edge)
+    return Finding(level, Rule.PORT, edge.client, problem, remedy, f"{service}:{fault.port}")
+
+
+def _may_have_hidden_port(edge: Edge, stack: Stack) -> bool:
+    """Return True if `auto` has assumed a port, although a variable that we lack may set it."""
+    if not (edge.wait and edge.wait.guessed_from):
+        return False
+    assert isinstance(edge.client, Workload)
+    gate = resolved_container(edge.wait.container, edge.client, stack)
+    values = gate.expanded()
+    has_url = any("://" in values.get(name, "") for name in edge.wait.guessed_from)
+    is_written = any(str(edge.port) in value for value in values.values())
+    return not (has_url or is_written) and shown_settings(gate) is None
 
 
 def no_port_name(edge: Edge, fault: UnknownPortName) -> Finding:

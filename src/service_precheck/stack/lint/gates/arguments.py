@@ -18,10 +18,11 @@ from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.names.spelling import lookalikes
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Where, Workload
+from service_precheck.targets.auto import REQUIRED
 from service_precheck.targets.common_options import OPTIONAL, TIMEOUT
 from service_precheck.targets.groups import may_start_without
 
-# A timeout of some minutes is useful, because the restarted gate reads a corrected Secret.
+# In a DaemonSet, only a timeout restarts a hand-written gate, which then reads a corrected Secret.
 _MIN_TIMEOUT_SECONDS = 120.0
 
 
@@ -88,6 +89,8 @@ def _failing_timeouts(found: GateCall) -> Iterator[tuple[str, float]]:
     """Yield the option and the seconds of each timeout that makes the gate fail."""
     if found.timeout:
         yield "--timeout", found.timeout
+    if found.auto and found.auto[REQUIRED] and (limit := found.auto[TIMEOUT]):
+        yield "#timeout=", limit
     for node in found.targets:
         seconds = node[TIMEOUT]
         if seconds is not None and not node[OPTIONAL] and not may_start_without(node):
@@ -104,7 +107,7 @@ def _harmful_timeouts(found: GateCall, workload: Workload) -> Iterator[Finding]:
                 f"the gate in an init container has a short {option}. After repeated timeouts, "
                 "the pod goes into Init:CrashLoopBackOff, which delays its start"
             )
-            remedy = f"raise {option} to 5m, or remove it"
+            remedy = f"raise {option} to 5m" if workload.kind == "DaemonSet" else f"remove {option}"
         else:
             continue
         yield Finding(Level.WARNING, Rule.TIMEOUT, workload, problem, remedy)

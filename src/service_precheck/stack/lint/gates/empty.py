@@ -1,22 +1,20 @@
-"""Find the gates that wait for nothing, although their pods use a backing service."""
+"""Find the gates that exit because `auto` has nothing to check, or that wait for nothing."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.catalogue.lookup import default_port, service_named
 from service_precheck.discovery.settings.names import key_named
-from service_precheck.reading import TARGETS_VARIABLE
 from service_precheck.stack.lint.connections.check import check_connection
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.model.containers.discovered import (
     guessed_targets,
-    may_find_server,
     switched_off_variables,
 )
-from service_precheck.stack.model.containers.gates import gate, is_gate, may_have_any_variable
+from service_precheck.stack.model.containers.gates import gate, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.names.hosts import place_of
@@ -30,51 +28,65 @@ from service_precheck.stack.model.start.startup import Startup
 from service_precheck.targets.auto import IGNORE, REQUIRED
 from service_precheck.targets.common_options import OPTIONAL
 
-
-def _finds_nothing(container: ResolvedContainer) -> bool:
-    """Return True if the manifests prove that a gate has only `auto`, which finds no server."""
-    call = gate(container)
-    has_other_targets = call.targets or call.partial or call.unknown or call.paths
-    if call.auto is None or call.errors or has_other_targets:
-        return False
-    # A Secret may contain further targets.
-    has_hidden_targets = TARGETS_VARIABLE in container.environment.keys() - container.variables
-    if may_have_any_variable(container) or has_hidden_targets:
-        return False
-    return not may_find_server(call.auto, container)
+from .exits import discover_in, is_closed, provable_settings, proven_errors
 
 
 def check_empty_gate(container: ResolvedContainer, startup: Startup) -> Iterator[Finding]:
-    """Yield a finding with the targets that an empty gate should have."""
-    if container.where is not Where.INIT or not is_gate(container.spec):
+    """Yield the errors for which `auto` ends a gate, or a warning with missing targets."""
+    if not is_gate(container.spec) or not is_closed(container):
         return
-    annotations = container.workload.template.metadata.annotations
-    if is_injected(container.spec) and opening_reason(annotations.get(OPEN, "")):
-        return
-    if _requires_absent_server(container):
-        problem = "its gate will exit with an error, because auto#required finds no server"
-        written = " and ".join(_missing_targets(container.workload, startup)) or "the servers"
-        remedy = f"give the gate the application's variables, or write {written} in place of auto"
-        yield Finding(Level.ERROR, Rule.EMPTY, container.workload, problem, remedy)
-        return
-    if not _is_empty_by_accident(container):
-        return
-    targets = _missing_targets(container.workload, startup)
-    if not targets:
-        yield from _check_hidden_addresses(container)
-        return
-    used = " and ".join(f"{edge.address} ({edge.evidence})" for edge in targets.values())
-    problem = f"its gate waits for nothing, but the pod uses {used}"
-    remedy = f"add {' and '.join(targets)} to the annotation {WAIT_FOR}"
-    if not is_injected(container.spec):
-        remedy = f"add {' and '.join(targets)} to the args of {container.name}"
-        if source := _source_of_variables(container, len(targets)):
-            remedy = f"copy env and envFrom from {source} to {container.name}, or {remedy}"
-    yield Finding(Level.WARNING, Rule.EMPTY, container.workload, problem, remedy)
+    if errors := list(_exits(container, startup)):
+        yield from errors
+    elif container.where is Where.INIT and _is_empty_by_accident(container):
+        targets = _missing_targets(container.workload, startup)
+        if use := _use(container, targets):
+            problem, remedy = f"its gate waits for nothing, but {use}", _remedy(container, targets)
+            yield Finding(Level.WARNING, Rule.EMPTY, container.workload, problem, remedy)
 
 
-def _check_hidden_addresses(container: ResolvedContainer) -> Iterator[Finding]:
-    """Yield a warning if a gate lacks a variable like `DATABASE_URL`, whose value is unknown."""
+def _exits(container: ResolvedContainer, startup: Startup) -> Iterator[Finding]:
+    workload = container.workload
+    rule, errors = proven_errors(container)
+    for error in errors:
+        problem, remedy = f"its gate will exit with status 2: {error.problem}", error.correction
+        if rule is Rule.EMPTY:
+            targets = _missing_targets(workload, startup)
+            remedy = _remedy(container, targets)
+            if use := _use(container, targets):
+                problem += f", but {use}"
+        yield Finding(Level.ERROR, rule, workload, problem, remedy)
+
+
+def _use(container: ResolvedContainer, targets: dict[str, Edge]) -> str:
+    """Return the evidence that the pod uses a server of which its gate knows nothing, or ""."""
+    if targets:
+        used = (f"{edge.address} ({edge.evidence})" for edge in targets.values())
+        return f"the pod uses {' and '.join(used)}"
+    for other, names in _hidden_addresses(container):
+        return f"{other} has {' and '.join(names)}"
+    return ""
+
+
+def _remedy(container: ResolvedContainer, targets: dict[str, Edge]) -> str:
+    """Return the ways to give a gate something to wait for."""
+    place = f"the args of {container.name}"
+    if is_injected(container.spec):
+        place, source = f"the annotation {WAIT_FOR}", ""
+    elif targets:
+        source = _source_of_variables(container, len(targets))
+    else:
+        source = next((other for other, _ in _hidden_addresses(container)), "")
+    written, auto = " and ".join(targets) or "the servers", gate(container).auto
+    remedy = f"add {written} to {place}"
+    if auto and auto[REQUIRED]:
+        remedy = f"write {written} in place of auto#required"
+    if source:
+        return f"copy env and envFrom from {source} to {container.name}, or {remedy}"
+    return remedy if targets else f"{remedy}, or remove the gate"
+
+
+def _hidden_addresses(container: ResolvedContainer) -> Iterator[tuple[str, list[str]]]:
+    """Yield each main container with its hidden variables like `DATABASE_URL`, if it has any."""
     if is_injected(container.spec):
         return
     for other in resolved_containers(container.workload, container.stack):
@@ -82,29 +94,21 @@ def _check_hidden_addresses(container: ResolvedContainer) -> Iterator[Finding]:
         hidden = (key_named(name) for name in used if other.reveal(name) is None)
         names = [key.name for key in hidden if key.is_address and key.names_backing_service]
         if names and other.where is Where.MAIN:
-            problem = f"its gate waits for nothing, but {other.name} has {' and '.join(names)}"
-            remedy = f"copy env and envFrom from {other.name} to {container.name}"
-            yield Finding(Level.WARNING, Rule.EMPTY, container.workload, problem, remedy)
-            return
-
-
-def _requires_absent_server(container: ResolvedContainer) -> bool:
-    """Return True if the manifests prove that `auto#required` finds no server."""
-    auto = gate(container).auto
-    if auto is None or not auto[REQUIRED] or may_have_any_variable(container):
-        return False
-    return not may_find_server(auto, container)
+            yield other.name, names
 
 
 def _is_empty_by_accident(container: ResolvedContainer) -> bool:
     """Return False if a gate may have a target, or if the user has chosen not to wait."""
-    annotations, auto = container.workload.template.metadata.annotations, gate(container).auto
+    annotations, call = container.workload.template.metadata.annotations, gate(container)
     if is_injected(container.spec) and not annotations.get(WAIT_FOR):
         # The Component adds its gate for the label alone.
         return True
-    if auto is None or auto[OPTIONAL] or not _finds_nothing(container):
+    if call.auto is None or call.auto[OPTIONAL] or call.targets:
         return False
-    return not may_find_server(auto.without(IGNORE), container)
+    settings = provable_settings(container)
+    if settings is None or settings.may_hide_server:
+        return False
+    return not discover_in(call.auto.without(IGNORE), settings.values, container).targets
 
 
 def _missing_targets(workload: Workload, startup: Startup) -> dict[str, Edge]:
@@ -182,6 +186,6 @@ def _source_of_variables(container: ResolvedContainer, count: int) -> str:
     for other in resolved_containers(container.workload, container.stack):
         if auto is None or other.where is not Where.MAIN:
             continue
-        if len(guessed_targets(auto, (), other, has_timeout=False)) == count:
+        if len(guessed_targets(auto, (), other)) == count:
             return other.name
     return ""

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 
 from service_precheck.arguments import WAIT_FOR
-from service_precheck.auto.found_targets import ignore_advice
+from service_precheck.auto.hints import ignore_advice
 from service_precheck.core.text import counted
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.injection import future_gate

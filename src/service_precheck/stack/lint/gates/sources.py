@@ -28,6 +28,14 @@ class _NeededSource:
     has_targets: bool
 
     @property
+    def may_have_servers(self) -> bool:
+        """True for the `envFrom` of a gate that has only `auto`."""
+        if self.source.key or not is_gate(self.container.spec):
+            return False
+        call = gate(self.container)
+        return call.auto is not None and not call.targets
+
+    @property
     def action(self) -> str:
         return f"needs a {self.source.kind} for the container {self.container.name}"
 
@@ -83,7 +91,8 @@ def _missing_object(needed: _NeededSource) -> Iterator[Finding]:
     if not near:
         near = [other for other in others if f"-{name}-" in f"-{other}-"]
     # People often create Secrets by hand, so the absence of most sources is normal.
-    if needed.has_targets or any(is_typo(name, other) for other in near):
+    is_suspect = any(needed.may_have_servers or is_typo(name, other) for other in near)
+    if needed.has_targets or is_suspect:
         yield missing(workload, needed.action, f"{kind} {name}", near, is_sure=False)
 
 

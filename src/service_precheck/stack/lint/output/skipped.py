@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.lint.connections.check import check_connection
 from service_precheck.stack.lint.findings import short_form
+from service_precheck.stack.lint.gates.exits import is_undecided
 from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.gates import gate, is_gate
 from service_precheck.stack.model.containers.resolved import (
@@ -28,14 +29,21 @@ def skip_notes(stacks: list[Stack]) -> Iterator[str]:
         yield f"skipped {_listing(names)}: {_why_outside(namespace)}"
 
     variables: set[str] = set()
-    workloads = set()
+    workloads, undecided = set(), set()
     for container in _containers(stacks):
         if is_gate(container.spec):
             variables.update(f"env({name})" for name in gate(container).unknown)
+            if container.workload.is_live and is_undecided(container):
+                undecided.add(f"{container.workload.namespace}/{container.workload}")
         if any(command is UNREAD for command in commands_run(container)):
             workloads.add(str(container.workload))
     if variables:
         yield f"skipped parts of the targets with {_listing(variables)}: the values are unknown"
+    if undecided:
+        yield (
+            f"skipped auto in {_listing(undecided)}: the gate exits with status 2 "
+            "unless a Secret, a file or the image supplies its server"
+        )
     if workloads:
         yield f"skipped parts of the scripts of {_listing(workloads)}: they are too complex"
 

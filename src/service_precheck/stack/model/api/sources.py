@@ -76,12 +76,26 @@ class FieldRef(Fields, frozen=True):
     field_path: str = ""
 
 
+class ResourceFieldRef(Fields, frozen=True):
+    """A request or a limit of a container, such as `limits.cpu`."""
+
+    resource: str = ""
+
+
 class ValueFrom(Fields, frozen=True):
     """The origin of a variable's value."""
 
     config_map_key_ref: SourceRef | None = None
     secret_key_ref: SourceRef | None = None
     field_ref: FieldRef | None = None
+    resource_field_ref: ResourceFieldRef | None = None
+
+    @property
+    def is_plain_field(self) -> bool:
+        """True for a name, an IP address or a number. An annotation may contain any text."""
+        if self.field_ref:
+            return "[" not in self.field_ref.field_path
+        return self.resource_field_ref is not None
 
 
 class EnvVar(Fields, frozen=True):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -11,7 +12,6 @@ from service_precheck.discovery.files import with_file
 from service_precheck.discovery.for_variable import server_named
 from service_precheck.discovery.servers.index import is_switched_off
 from service_precheck.discovery.settings.names import Meaning, key_named
-from service_precheck.discovery.settings.placeholders import has_reference
 from service_precheck.discovery.settings.values import Settings
 from service_precheck.formats import dotenv
 from service_precheck.formats.text import InvalidText
@@ -21,11 +21,11 @@ from service_precheck.targets.auto import FILE, LOGIN
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Target
 
-from .resolved import ResolvedContainer, as_started
-from .secrets import revealed
+from .resolved import ResolvedContainer
 
-# Discovery cannot read this value, so it does not assume a default port in its place.
-_UNKNOWN = "$(UNKNOWN)"
+# Discovery takes this for a placeholder, so it does not assume a default port in its place.
+_UNKNOWN = "${UNKNOWN}"
+_URL_WITH_PASSWORD = re.compile(r"[\w+:]+://[^/:@]*:[^@]+@")
 
 
 def guessed_targets(
@@ -33,12 +33,15 @@ def guessed_targets(
     written: Sequence[Node],
     gate: ResolvedContainer,
     *,
-    has_timeout: bool,
     env_files: Sequence[str] = (),
 ) -> list[Node]:
     """Return the targets and groups that `auto` would add to the written ones."""
     # A variable overrides a file, even if the manifests do not show its value.
     variables = _variables(gate)
+    for name, address in gate.secret_addresses.items():
+        if _URL_WITH_PASSWORD.match(gate.reveal(name) or ""):
+            # The gate never takes a server with a password for a leftover.
+            variables[name] = address.replace("://", "://unknown:unknown@", 1)
     loaded: dict[str, str] = {}
     for path in env_files:
         with suppress(InvalidText):
@@ -47,39 +50,12 @@ def guessed_targets(
     for path in auto[FILE]:
         with suppress(InvalidText):
             files = with_file(files, path, gate.files.get(path, ""), variables)
-    # The manifests hide most credentials, and a login does not change the servers.
-    auto = auto.without(LOGIN)
+    # The manifests hide most credentials. Without logins, a written target replaces the guess for
+    # its server, so that each problem appears once.
+    auto = auto.with_option(LOGIN, False)
     pod = gate.workload.pod_names
-    found = discover(variables, auto, written, pod, files=files, has_timeout=has_timeout)
+    found = discover(variables, auto, written, pod, files=files)
     return [at_offered_port(node, gate.workload.namespace, gate.stack) for node in found.targets]
-
-
-def may_find_server(auto: Target, gate: ResolvedContainer) -> bool:
-    """Return False if the manifests show all that `auto` reads, and it finds no server in it."""
-    sources = (entry.source for entry in gate.spec.env_from)
-    if auto[FILE] or not all(source and gate.config(source) for source in sources):
-        return True
-    settings: dict[str, str] = {}
-    for name, variable in gate.declarations.items():
-        # A field of the pod is a server only under a name such as `REDIS_HOST`.
-        is_field = variable.value_from and not variable.source
-        value = "field" if is_field else gate.reveal(name)
-        if value is None and _is_empty_password(gate, name):
-            continue
-        if value is None:
-            return True
-        settings[name] = as_started(value, gate.links | settings)
-    # Kubernetes or Flux may replace a reference with a value that the manifests lack.
-    if any(map(has_reference, settings.values())):
-        return True
-    return bool(discover(settings, auto.without(LOGIN), (), gate.workload.pod_names).targets)
-
-
-def _is_empty_password(gate: ResolvedContainer, name: str) -> bool:
-    """Return True for an empty password in a Secret. Whatever fills it, it is not a server."""
-    value = gate.environment.get(name, "")
-    is_empty = not isinstance(value, str) and revealed(value) == ""
-    return is_empty and key_named(name).meaning is Meaning.CREDENTIAL
 
 
 def switched_off_variables(container: ResolvedContainer) -> set[str]:

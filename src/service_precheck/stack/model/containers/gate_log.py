@@ -36,7 +36,7 @@ class GateLine:
     quote: the gate's sentence. Never decide anything on it, because any release may reword it.
     host: `HOST[:PORT]`, with commas between several; "" if there is none; None without the field.
     ip: the address to which the gate has resolved the first host, or "" if it is unknown.
-    is_skipped: True if the dependency is not ready, but `#on-timeout=start` has ended the wait.
+    is_skipped: True if the dependency is not ready, but the gate no longer waits for it.
     found_in: in the result of a gate, the settings in which `auto` has found the target.
     is_optional: True if a monitor has marked the dependency as optional.
     """

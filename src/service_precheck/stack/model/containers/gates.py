@@ -9,8 +9,10 @@ from dataclasses import dataclass
 
 from service_precheck.arguments import (
     ENV_FILE,
+    FROM,
     NON_BLOCKING_SUBCOMMANDS,
     before_command,
+    implies_auto,
     misplaced_subcommand,
     read_gate_arguments,
     variable,
@@ -37,12 +39,12 @@ from service_precheck.targets.advice.foreign_syntax import (
     starts_with_tool,
 )
 from service_precheck.targets.app_image import APP_IMAGE
-from service_precheck.targets.auto import merged
+from service_precheck.targets.auto import REQUIRED, merged
 from service_precheck.targets.building.options import read_options
 from service_precheck.targets.building.own_errors import errors_in
 from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.common_options import ON_TIMEOUT, OPTIONAL, TIMEOUT
-from service_precheck.targets.groups import Node, is_auto, leaves
+from service_precheck.targets.groups import AUTO, Node, is_auto, leaves
 from service_precheck.targets.options.schema import MIGRATION_DIR
 from service_precheck.targets.quoting import for_display
 from service_precheck.targets.syntax.reader import read_template
@@ -83,6 +85,7 @@ class GateCall:
     the name of this variable. Only its options are real.
     `auto` has the options of this target, which is not among `targets`, or is None without it.
     `folders` contains the paths that must exist when the gate starts, as far as they are known.
+    `is_complete` is False if the gate has a target, or a list of targets, that we cannot read.
     """
 
     options: dict[str, object]
@@ -94,6 +97,7 @@ class GateCall:
     hidden_urls: tuple[tuple[str, Target], ...] = ()
     auto: Target | None = None
     folders: tuple[str, ...] = ()
+    is_complete: bool = False
 
     @property
     def leaves(self) -> list[Target]:
@@ -105,11 +109,6 @@ class GateCall:
         """The seconds after `--timeout`."""
         seconds = self.options.get("timeout")
         return seconds if isinstance(seconds, float) else None
-
-    @property
-    def has_timeout(self) -> bool:
-        """True with `--timeout`, which replaces the default timeouts of `auto`."""
-        return bool(self.timeout)
 
     @property
     def paths(self) -> tuple[str, ...]:
@@ -194,12 +193,16 @@ def gate_targets(container: ResolvedContainer) -> tuple[Node, ...]:
             urls = value.targets(container.workload.namespace, container.stack)
             in_secrets += ((url, "") for url in urls)
     written = (*found.targets, *found.partial, *_valid(in_secrets, {}))
-    if found.auto:
-        guessed = guessed_targets(
-            found.auto, written, container, env_files=found.env_files, has_timeout=found.has_timeout
-        )
-        return (*written, *guessed)
-    return written
+    if (auto := found.auto) is None:
+        return written
+    if _never_skips(container.spec) and not auto[OPTIONAL]:
+        auto = auto.with_option(REQUIRED, True)
+    return (*written, *guessed_targets(auto, written, container, env_files=found.env_files))
+
+
+def _never_skips(container: Container) -> bool:
+    """Return True for the subcommands that ignore `#on-timeout=start` and the one-minute rule."""
+    return bool(container.command) and container.words[1:2] in (["check"], ["monitor"])
 
 
 def read_arguments(arguments: list[str], container: ResolvedContainer) -> GateCall:
@@ -222,11 +225,12 @@ class _Reader:
         self._values = {name: value for name, value in variables.items() if "$(" not in value}
         self._words = [as_started(word, self._values) for word in before_command(arguments)]
         self._parsed = read_gate_arguments([*self._words, *arguments[len(self._words) :]], {})
-        self._entries = [entry for entry in self._all_entries() if self._is_final(entry[0])]
+        entries = list(self._all_entries())
+        self._entries = [entry for entry in entries if self._is_final(entry[0])]
+        self._has_all_entries = entries == self._entries and self._shows_lists()
         has_files = any(names_files(text) for text, _ in self._entries)
         self._may_have_any_name = has_files or may_have_any_variable(container)
-        if container.spec.command and container.spec.words[1:2] in (["check"], ["monitor"]):
-            # These subcommands ignore the option.
+        if _never_skips(container.spec):
             self._entries = [
                 (text.replace("#on-timeout=start", "#on-timeout=fail"), place)
                 for text, place in self._entries
@@ -245,6 +249,21 @@ class _Reader:
         inserted = self._values if TARGETS_VARIABLE in literals else {}
         listed = container.variables.get(TARGETS_VARIABLE, "")
         yield from lines(as_started(listed, inserted), TARGETS_VARIABLE)
+        # A variable such as PRECHECK_FROM counts like its option, even if its value is hidden.
+        variables = dict.fromkeys(container.environment, "true") | container.variables
+        parsed = read_gate_arguments(self._words, variables)
+        if implies_auto(parsed, has_targets_variable=TARGETS_VARIABLE in container.declarations):
+            yield AUTO, "the default"
+
+    def _shows_lists(self) -> bool:
+        """Return False if the gate reads targets from a file or a variable that we cannot see."""
+        container = self._container
+        if is_injected(container.spec):
+            return True
+        is_hidden = TARGETS_VARIABLE in container.environment.keys() - container.variables
+        if is_hidden or variable(FROM) in container.declarations:
+            return False
+        return all(container.files.get(path) for path in self._parsed.options["from"])
 
     def _is_final(self, word: str) -> bool:
         """Return False if Flux may replace a `${NAME}` whose value the files do not show."""
@@ -298,7 +317,16 @@ class _Reader:
         targets, partly_known = self._written(targets), self._written(partial)
         folders = tuple(path for text, _ in self._entries for path in _folders(text, variables))
         return GateCall(
-            options, targets, tuple(errors), unknown, partly_known, skipped, urls, auto, folders
+            options,
+            targets,
+            tuple(errors),
+            unknown,
+            partly_known,
+            skipped,
+            urls,
+            auto,
+            folders,
+            is_complete=self._has_all_entries and not (incomplete or skipped),
         )
 
     def _written(self, nodes: Iterable[Node]) -> tuple[Node, ...]:

@@ -201,6 +201,13 @@ class ResolvedContainer:
             return True
         return any(not isinstance(value, str) for value in self.environment.values())
 
+    @property
+    def has_unseen_names(self) -> bool:
+        """True if `envFrom` may add variables whose names the stack does not show."""
+        configs = (entry.source and self.config(entry.source) for entry in self.spec.env_from)
+        # A controller or a Job may fill an empty object.
+        return not all(config and config.is_complete and config.keys for config in configs)
+
     def _shows_all_keys(self, source: Source | None) -> bool:
         if source is None or source.kind is SourceKind.SECRET:
             return False
@@ -211,8 +218,10 @@ class ResolvedContainer:
 
         With `as_port`, a service link that contains a URL does not count.
         """
-        if name in _AUTOMATIC or self.may_set(name):
-            return True
+        return name in _AUTOMATIC or self.may_set(name) or self.may_link(name, as_port=as_port)
+
+    def may_link(self, name: str, *, as_port: bool = False) -> bool:
+        """Return True if Kubernetes may set a variable for a Service."""
         link = _link_named(name)
         if link is None or (as_port and link.is_url):
             return False

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
+from service_precheck.auto.one_minute import SkipReason
 from service_precheck.stack.model.objects.pods import Pod
 
 from .gate_log import GateLine, read_termination_log
@@ -23,10 +24,16 @@ class IncompleteStart:
     @property
     def servers(self) -> str:
         """The targets with their causes, such as `redis://cache:6379 (refused)`."""
-        names = [f"{line.name} ({line.written_cause})" for line in self.skipped]
+        names = [f"{line.name} ({line.written_cause}{_reason(line)})" for line in self.skipped]
         if len(names) > MAX_SERVERS:
             names[MAX_SERVERS:] = [f"{len(names) - MAX_SERVERS} more"]
         return ", ".join(names)
+
+
+def _reason(line: GateLine) -> str:
+    """Return why the gate has gone on without a timeout, or "". It never quotes unknown text."""
+    known = (reason for reason in SkipReason if line.quote.endswith(reason))
+    return next((f"; skipped because {reason}" for reason in known), "")
 
 
 def incomplete_starts(pods: Iterable[Pod]) -> list[IncompleteStart]:

@@ -12,11 +12,20 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.routing.faults import (
+    LacksSvc,
+    NoPods,
+    NoService,
+    NoSuchPod,
+    OtherServiceName,
+)
+from service_precheck.stack.model.routing.route import route
 from service_precheck.targets.groups import skippable_leaves
 from service_precheck.targets.target import Target
 
 from .addresses import addresses
 from .evidence import Evidence, Origin
+from .skips import is_skipped
 from .waits import ContainerWait, targets_of, waits, wanted_targets
 
 
@@ -32,7 +41,8 @@ class Edge:
     wait, target: the wait of a container and its target, unless the edge is a mere address.
     blocks: True if the wait is sure, and its group has no alternative to this target. Unlike with
         `waits`, an optional target counts, because it delays the start.
-    is_limited: True if `#on-timeout=start` ends the wait, so that it can only delay the start.
+    is_limited: True if `#on-timeout=start` or the one-minute rule of `auto` ends the wait, so that
+        it can only delay the start.
     """
 
     client: Workload | Release
@@ -95,8 +105,23 @@ def wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
                 wait=wait,
                 target=target,
                 blocks=wait.is_sure and target in without_alternative,
-                is_limited=target in limited,
+                is_limited=target in limited or _is_skipped(target, wait, workload, stack),
             )
+
+
+def _is_skipped(target: Target, wait: ContainerWait, workload: Workload, stack: Stack) -> bool:
+    """Return True if the gate may go on after a minute, should this server of `auto` be down."""
+    if not wait.guessed_from:
+        return False
+    match route(workload, target.host, None, stack):
+        case LacksSvc() | NoService() | NoSuchPod() | OtherServiceName():
+            has_host = False
+        case NoPods(service):
+            has_host = not service.is_headless
+        case _:
+            has_host = True
+    has_other_server = bool(wait.other_servers) or wait.may_hide_servers
+    return is_skipped(target, has_host=has_host, has_other_server=has_other_server)
 
 
 def address_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:

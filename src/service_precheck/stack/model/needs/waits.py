@@ -21,6 +21,7 @@ from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.gates import gate_targets, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
+from service_precheck.stack.model.containers.shown_settings import shown_settings
 from service_precheck.stack.model.names.hosts import LOCAL, place_of, service_of
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
@@ -58,6 +59,8 @@ class ContainerWait:
     connects: True if that program connects to a host, although the target has no port.
     is_injected: True if the gate comes from the annotation.
     check: what a known client or waiter does with the target.
+    other_servers: for a target of `auto`, the gate's other targets that have a host.
+    may_hide_servers: for a target of `auto`, True if hidden settings may name further servers.
     """
 
     node: Node
@@ -68,6 +71,8 @@ class ContainerWait:
     connects: bool = False
     is_injected: bool = False
     check: Wait | None = None
+    other_servers: tuple[Node, ...] = ()
+    may_hide_servers: bool = False
 
     @property
     def guessed_from(self) -> tuple[str, ...]:
@@ -100,14 +105,27 @@ def waits(workload: Workload, stack: Stack) -> list[ContainerWait]:
 
 
 def _of_container(container: ResolvedContainer) -> Iterator[ContainerWait]:
-    where, name = container.where, container.name
     if is_gate(container.spec):
-        for node in gate_targets(container):
-            yield ContainerWait(
-                node, where, name, is_gate=True, is_injected=is_injected(container.spec)
-            )
-    elif where is not Where.SIDECAR:
+        yield from _of_gate(container)
+    elif container.where is not Where.SIDECAR:
         yield from _strongest(_Program(container).waits())
+
+
+def _of_gate(gate: ResolvedContainer) -> Iterator[ContainerWait]:
+    nodes = gate_targets(gate)
+    servers = [node for node in nodes if any(target.hosts for target, _ in wanted_targets(node))]
+    for node in nodes:
+        wait = ContainerWait(
+            node, gate.where, gate.name, is_gate=True, is_injected=is_injected(gate.spec)
+        )
+        if wait.guessed_from:
+            settings = shown_settings(gate)
+            wait = replace(
+                wait,
+                other_servers=tuple(other for other in servers if other is not node),
+                may_hide_servers=settings is None or settings.may_hide_server,
+            )
+        yield wait
 
 
 def _of_probe(probe: Probe, where: Where, container: ResolvedContainer) -> Iterator[ContainerWait]:

@@ -18,8 +18,10 @@ from typing import NamedTuple, cast
 
 from service_precheck.protocols.kube.options import Spec, names_cluster
 from service_precheck.stack.model.graphs import reachable
+from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.names.targets import object_of
 from service_precheck.stack.model.needs.migrations import awaited_migrations
+from service_precheck.stack.model.needs.skips import is_skipped
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
@@ -32,7 +34,13 @@ from service_precheck.stack.model.routing.faults import NoSuchPod, OtherServiceN
 from service_precheck.stack.model.routing.route import Outside, Route, route
 from service_precheck.stack.model.routing.selectors import ALL_NAMESPACES, selected, servers
 from service_precheck.targets.common_options import OPTIONAL
-from service_precheck.targets.groups import GroupKind, Node, may_start_without, skippable_leaves
+from service_precheck.targets.groups import (
+    GroupKind,
+    Node,
+    leaves,
+    may_start_without,
+    skippable_leaves,
+)
 from service_precheck.targets.options.kube import SELECTOR
 from service_precheck.targets.target import Target
 
@@ -95,8 +103,9 @@ _MET = Need((), 0)
 class Startup:
     """The start of a stack, as if its waits were the only problem. The cost is linear.
 
-    awaits_guesses: pretend that `auto` has no timeout, to find the cycles that only it ends.
+    awaits_guesses: pretend that `auto` never skips a server, to find the cycles that this ends.
     waits: what each workload waits for.
+    limited_guesses: the waits for servers of `auto` without which a workload may start.
     reached: each reachable stage and need, with the parts that were enough for it.
     """
 
@@ -104,13 +113,15 @@ class Startup:
         self._awaits_guesses = awaits_guesses
         self.stack = stack
         self.waits = {workload: waits(workload, stack) for workload in stack.workloads}
+        self.limited_guesses: set[tuple[Workload, ContainerWait]] = set()
+        self._orders = list(orders(stack))
         self._needs = defaultdict[Stage, list[Need | Stage]](list)
         self._behind = cache(self._of_service)
         for workload in stack.workloads:
             self._add_workload(workload)
         for release in stack.releases:
             self._add_release(release)
-        for order in orders(stack):
+        for order in self._orders:
             self._add_order(order)
         self._users = self._find_users()
         self.reached = self._play()
@@ -224,8 +235,8 @@ class Startup:
 
     def _to_pass(self, node: Node, wait: ContainerWait, workload: Workload) -> Need:
         """Return what a target or a group needs to be ready, or skipped by `#on-timeout=start`."""
-        if wait.guessed_from and self._awaits_guesses:
-            return self._of_node(node, wait, workload)
+        if wait.guessed_from:
+            return self._of_guess(wait, workload)
         if may_start_without(node):
             return _MET
         ready = self._of_node(node, wait, workload)
@@ -233,6 +244,47 @@ class Startup:
             return ready
         members = [self._to_pass(member, wait, workload) for member in node.members]
         return Need([Need(members, len(members)), ready])
+
+    def _of_guess(self, wait: ContainerWait, workload: Workload) -> Need:
+        """Return what a server of `auto` needs to be ready, or to be skipped."""
+        ready = self._of_node(wait.node, wait, workload)
+        if self._awaits_guesses:
+            return ready
+
+        def skips(*, has_other_server: bool) -> bool:
+            return all(
+                is_skipped(
+                    target,
+                    has_host=self._resolves_early(target.host, workload),
+                    has_other_server=has_other_server,
+                )
+                for target in leaves(wait.node)
+            )
+
+        if may_start_without(wait.node) or skips(has_other_server=wait.may_hide_servers):
+            alternatives = [_MET]
+        elif skips(has_other_server=True):
+            alternatives = [self._of_node(other, wait, workload) for other in wait.other_servers]
+        else:
+            return ready
+        self.limited_guesses.add((workload, wait))
+        return Need([ready, *alternatives])
+
+    def _resolves_early(self, host: str, client: Workload) -> bool:
+        """Return True if a host exists when its client starts, even if its pods are not ready."""
+        service = service_at(host, client.namespace, self.stack)
+        if service is None or service.is_headless:
+            return False
+        if release_of(service, self.stack) not in (None, release_of(client, self.stack)):
+            return False
+        # A Service usually comes with its workload.
+        return not any(
+            order.ranks[server] > order.ranks[client]
+            for order in self._orders
+            if client in order.ranks
+            for server in servers(service, self.stack)
+            if server in order.ranks
+        )
 
     def _of_node(self, node: Node, wait: ContainerWait, workload: Workload) -> Need:
         """Return what a target or a group needs, as far as the stack shows it."""

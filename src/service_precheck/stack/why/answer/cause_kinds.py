@@ -82,7 +82,7 @@ CAUSE_KINDS = {
         "A network policy or the Service's internalTrafficPolicy probably blocks the connection"
     ),
     CauseKind.PERMISSION: "The gate lacks the RBAC permission to read the object that it waits for",
-    CauseKind.TARGET: "The gate rejects its arguments, or the annotation that lists its targets",
+    CauseKind.TARGET: "The gate rejects its arguments, its annotation or its variables",
     CauseKind.CYCLE: "Workloads or releases wait for each other, or one waits for itself",
     CauseKind.BACK_OFF: (
         "The dependency is ready now, but the kubelet or a controller has not tried again yet"

@@ -141,7 +141,7 @@ class Step:
     awaited: the same as a parsed target, if a container waits for it. Otherwise None.
     caption: the words that introduce the quotes, such as "its log ends with", or "".
     waits: False if the subject can start all the same, so that the step is not part of a deadlock.
-    is_limited: True if `#on-timeout=start` will end this wait.
+    is_limited: True if `#on-timeout=start` or the one-minute rule of `auto` will end this wait.
     reported: the gate's cause if the step rests on its log, or None.
     """
 

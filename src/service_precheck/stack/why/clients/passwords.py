@@ -1,4 +1,4 @@
-"""Name the Secret behind a refused password of `auto#login` or `env(NAME)`, without reading it."""
+"""Name the Secret behind a refused password of `auto` or `env(NAME)`, without reading it."""
 
 from dataclasses import replace
 
@@ -41,6 +41,8 @@ def with_password_source(waiter: LiveWaiter, target: Target, refusal: Diagnosis)
 def _uses_settings(call: GateCall, target: Target) -> bool:
     """Return True if a target's password comes from the application's own variables."""
     written = [leaf for node in call.targets + call.partial for leaf in leaves(node)]
-    if at_host := [leaf for leaf in written if leaf.host == target.host]:
-        return any(map(is_inferred, at_host))
+    # A target without credentials leaves the login to `auto`.
+    at_host = [leaf for leaf in written if leaf.host == target.host]
+    if logins := [leaf for leaf in at_host if is_inferred(leaf) or leaf.has_credentials()]:
+        return any(map(is_inferred, logins))
     return bool(call.hidden_urls or (call.auto and call.auto[LOGIN]))

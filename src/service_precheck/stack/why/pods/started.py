@@ -200,11 +200,13 @@ class StartedContainer(ContainerExplainer):
             return self._step(f"starts without {first_few(skipped)}{self._which}", cause)
         return self._step(f"has found its dependencies ready{self._which}", cause)
 
-    def errors(self, lines: list[str]) -> Step:
+    def errors(self, lines: list[str], *, may_be_in_settings: bool) -> Step:
         """Explain that a gate has found errors in its input. `lines` are its messages."""
         what, action = "its arguments", "then correct the arguments"
         if is_injected(self._container.spec):
             what, action = f"the annotation {WAIT_FOR}", "then correct this annotation"
+        if may_be_in_settings:
+            what, action = f"its variables or {what}", "then correct the variables or the targets"
         sentence = f"the gate of {self._name} rejects {what}"
         cause = self._cause(CauseKind.TARGET, sentence, self._edit(action), self._logs)
         # The gate has masked its secrets already.

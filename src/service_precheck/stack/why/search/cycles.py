@@ -68,7 +68,7 @@ def _cycles_among(stuck: dict[Subject, list[Step]]) -> list[list[Step]]:
 
 
 def _ends_by_itself(cycle: list[Step]) -> bool:
-    """Return True if no subject is stuck once the waits with `#on-timeout=start` have ended."""
+    """Return True if no subject is stuck once the gates have skipped all that they may."""
     unlimited = defaultdict(list)
     for step in cycle:
         if not step.is_limited:
@@ -83,10 +83,10 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     if _ends_by_itself(steps):
         targets = {step.target for step in steps}
         if len(members) == len(targets) == 1 and isinstance(first, Workload):
-            sentence = f"{names} waits for itself at each start, until a timeout ends this cycle"
-            action = "then remove this wait, or add #ignore=HOST to auto,"
+            sentence = f"{names} waits for itself at each start, until its gate skips this server"
+            action = "then remove this wait, or add the target auto#ignore=HOST,"
             return _cycle(cluster, members, sentence, Edit(action, first))
-        sentence = f"the dependencies of {names} form a cycle, but #on-timeout=start will break it"
+        sentence = f"the dependencies of {names} form a cycle, but a gate will skip its server"
         command = cluster.command(members[0].namespace, "get pods --watch")
         return Diagnosis(CauseKind.STARTING, sentence, members, command)
     if len(members) == 1 and isinstance(first, Workload):

@@ -13,6 +13,7 @@ from service_precheck.kubernetes.masking import without_values
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.model.names.hosts import service_at
+from service_precheck.stack.model.needs.skips import is_skipped
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Blockers, Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.words import described
@@ -72,7 +73,10 @@ class Dependencies:
         if line and line.cause is None:
             return []
         steps = self._blockers(node, line)
-        if may_start_without(node):
+        is_always_skipped = all(
+            is_skipped(target, has_host=True, has_other_server=False) for target in leaves(node)
+        )
+        if may_start_without(node) or is_always_skipped:
             return [replace(step, is_limited=True) for step in steps]
         return steps
 

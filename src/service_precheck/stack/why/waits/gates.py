@@ -10,7 +10,8 @@ from dataclasses import replace
 from itertools import chain
 
 from service_precheck.arguments import WAIT_FOR
-from service_precheck.core.causes import Cause
+from service_precheck.auto.ports import with_protocols
+from service_precheck.core.causes import LOOKUP_CAUSES, Cause
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.model.containers import gate_log
@@ -22,6 +23,7 @@ from service_precheck.stack.model.containers.discovered import (
 from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.model.containers.gates import GateCall, gate
 from service_precheck.stack.model.needs.mentions import valid_targets
+from service_precheck.stack.model.needs.skips import is_skipped
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject, is_job
 from service_precheck.stack.why.answer.words import described
@@ -32,6 +34,7 @@ from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.targets.auto import REQUIRED
 from service_precheck.targets.common_options import TIMEOUT
 from service_precheck.targets.groups import Group, Node, leaves
+from service_precheck.targets.inference import Use
 from service_precheck.targets.syntax.template import REFERENCE
 from service_precheck.targets.target import Target
 
@@ -62,7 +65,7 @@ def _waiting_in_init(
     if lines:
         steps = follow(cluster, container, nodes, lines)
     elif not from_spec:
-        steps = dependencies.follow_all(_guessed(cluster, container))
+        steps = dependencies.follow_all(_guessed(cluster, container, nodes))
         for target in targets_in(nodes):
             steps += dependencies.suspected(target)
     if steps:
@@ -141,7 +144,9 @@ def ended(cluster: Cluster, container: LiveContainer) -> list[Step]:
     errors = gate_log.read_errors(log)
     # The command after `--` may exit with the same status.
     if container.exit_code == ExitStatus.INVALID_INPUT and errors:
-        return [started.errors(errors[:_MAX_ERRORS])]
+        call = _call(cluster, container)
+        may_be_in_settings = call.auto is not None and not call.errors
+        return [started.errors(errors[:_MAX_ERRORS], may_be_in_settings=may_be_in_settings)]
     lines = _last_lines(container, log)
     blocking = [line.name for line in lines if line.cause]
     if not blocking:
@@ -168,7 +173,8 @@ def _last_lines(container: LiveContainer, log: str) -> list[GateLine]:
 def later(cluster: Cluster, container: LiveContainer) -> list[Step]:
     """Return what is in the way of a gate that has not started yet."""
     dependencies = Dependencies(cluster, container, "will then wait for {}")
-    return dependencies.follow_all((*nodes_of(cluster, container), *_guessed(cluster, container)))
+    nodes = nodes_of(cluster, container)
+    return dependencies.follow_all((*nodes, *_guessed(cluster, container, nodes)))
 
 
 def follow(
@@ -184,12 +190,17 @@ def follow(
     steps = dependencies.follow_all(named)
     call = _call(cluster, container)
     has_other_names = len(named) < len(nodes)
+    guessed = _guessed(cluster, container, written=())
+    has_other_server = any(not (line.cause or line.is_skipped) for line in lines)
     for line in _only_in_log(lines, named):
         node = node_in(line)
-        if node and (call.auto or has_other_names):
+        if node and (call.auto or has_other_names or line.host):
             node = at_offered_port(node, container.pod.namespace, cluster.stack)
         found = dependencies.follow(node, line) if node else dependencies.reported(line)
-        if _starts_without_guesses(call) and not has_other_names:
+        is_limited = _starts_without_guesses(call) or (
+            is_dispensable(line, call, guessed, has_other_server=has_other_server)
+        )
+        if is_limited and not has_other_names:
             found = [replace(step, is_limited=True) for step in found]
         steps += found
     waiter = LiveWaiter(cluster, container)
@@ -248,22 +259,35 @@ def nodes_of(cluster: Cluster, container: LiveContainer) -> Sequence[Node]:
     return found.targets + found.partial
 
 
-def _guessed(cluster: Cluster, container: LiveContainer) -> list[Node]:
+def _guessed(cluster: Cluster, container: LiveContainer, written: Sequence[Node]) -> list[Node]:
     """Return the targets of `auto` that the spec shows. The log is better, if there is one."""
     call = _call(cluster, container)
     if call.auto is None:
         return []
-    written, resolved = nodes_of(cluster, container), container.resolved(cluster.stack)
-    return guessed_targets(
-        call.auto, written, resolved, has_timeout=call.has_timeout, env_files=call.env_files
-    )
+    resolved = container.resolved(cluster.stack)
+    return guessed_targets(call.auto, written, resolved, env_files=call.env_files)
 
 
 def _starts_without_guesses(call: GateCall) -> bool:
     """Return True if only `auto` can add targets to the log, and stops waiting for them."""
     if call.auto is None or call.auto[REQUIRED] or call.unknown:
         return False
-    return call.auto.is_set(TIMEOUT) or not call.has_timeout
+    return call.auto.is_set(TIMEOUT)
+
+
+def is_dispensable(
+    line: GateLine, call: GateCall, guessed: Sequence[Node], *, has_other_server: bool
+) -> bool:
+    """Return True if a line is about a server that the one-minute rule of `auto` skips."""
+    node = node_in(line)
+    if call.auto is None or call.auto[REQUIRED] or node is None or line.cause is None:
+        return False
+    logged = next(leaves(with_protocols(node)))
+    # If a Secret hides the setting, only the line shows the kind of the server.
+    unseen = logged.replace(inference=None, use=Use(has_one_minute_rule=True))
+    target = next((guess for guess in targets_in(guessed) if guess.host == logged.host), unseen)
+    has_host = line.cause not in LOOKUP_CAUSES
+    return is_skipped(target, has_host=has_host, has_other_server=has_other_server)
 
 
 def _call(cluster: Cluster, container: LiveContainer) -> GateCall:

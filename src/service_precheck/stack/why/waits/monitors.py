@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 from service_precheck.core.causes import Cause
 from service_precheck.stack.model.api.sources import SourceKind
 from service_precheck.stack.model.containers import gate_log
-from service_precheck.stack.model.containers.discovered import is_inferred
+from service_precheck.stack.model.containers.discovered import guessed_targets, is_inferred
 from service_precheck.stack.model.containers.gate_log import GateLine
-from service_precheck.stack.model.containers.gates import read_arguments
+from service_precheck.stack.model.containers.gates import GateCall, read_arguments
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.stack import Stack
@@ -26,7 +26,7 @@ from service_precheck.stack.why.reading.containers import (
     container_at,
     containers_of,
 )
-from service_precheck.targets.common_options import ON_LOST
+from service_precheck.targets.common_options import ON_LOST, OPTIONAL
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
@@ -80,6 +80,7 @@ def while_ready(cluster: Cluster, pod: Pod) -> list[Step]:
     for monitor in filter(_is_monitor, containers_of(pod)):
         log = cluster.requests.log(monitor)
         lines = [outage.line for outage in _required_outages(cluster, monitor, log)]
+        lines += _severe_guesses(cluster, monitor, log)
         outages = _outages(lines, monitor, cluster.stack)
         words = "is ready, but its monitor reports that {} is down"
         steps += _remote_steps(cluster, monitor, outages, words)
@@ -122,6 +123,29 @@ def _required_outages(cluster: Cluster, monitor: LiveContainer, log: str) -> lis
     return [outage for outage in outages if not outage.line.is_optional]
 
 
+def _severe_guesses(cluster: Cluster, monitor: LiveContainer, log: str) -> list[GateLine]:
+    """Return the outages of servers from `auto`. They are optional only for the pod's readiness."""
+    lines = [line for line in gate_log.read_monitor(log) if line.is_optional]
+    if not lines:
+        return []
+    stack = cluster.with_config_maps(monitor.pod)
+    call = _call(monitor, stack)
+    if call.auto is None or call.auto[OPTIONAL] or not call.is_complete:
+        return []
+    guessed = guessed_targets(call.auto, (), monitor.resolved(stack))
+    has_other_server = len(guessed) + len(call.targets) > 1
+    return [
+        outage.line
+        for outage in _outages(lines, monitor, stack)
+        if outage.declared is None
+        and not gates.is_dispensable(outage.line, call, guessed, has_other_server=has_other_server)
+    ]
+
+
+def _call(monitor: LiveContainer, stack: Stack) -> GateCall:
+    return read_arguments(_target_arguments(monitor.spec.words[2:]), monitor.resolved(stack))
+
+
 def _lines_that_fail_probe(cluster: Cluster, monitor: LiveContainer, log: str) -> list[GateLine]:
     required = _required_outages(cluster, monitor, log)
     has_been_ready = monitor.pod.condition("Ready").last_transition_time > monitor.running_since
@@ -135,8 +159,7 @@ def _lines_that_fail_probe(cluster: Cluster, monitor: LiveContainer, log: str) -
 
 
 def _outages(lines: list[GateLine], monitor: LiveContainer, stack: Stack) -> list[_Outage]:
-    arguments = _target_arguments(monitor.spec.words[2:])
-    spec = read_arguments(arguments, monitor.resolved(stack))
+    spec = _call(monitor, stack)
     outages = []
     for line in lines:
         fitting = [node for node in (*spec.targets, *spec.partial) if _is_about(line, node)]

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, is_job
@@ -77,7 +78,9 @@ def _is_unfinished(container: LiveContainer) -> bool:
 
 
 def _container_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
-    is_waiting_again = container.is_gate and container.must_end and container.running_since
+    runs_again = container.is_gate and container.must_end and container.running_since
+    # A gate that has rejected its input is about to do so again.
+    is_waiting_again = runs_again and container.exit_code != ExitStatus.INVALID_INPUT
     if container.is_crashing(cluster.now) and not is_waiting_again:
         return crash_steps(cluster, container)
     if container.running_since:

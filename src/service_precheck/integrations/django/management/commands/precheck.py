@@ -72,7 +72,7 @@ def _wait(options: Mapping[str, Any]) -> ExitStatus:
         if options["migrations"]:
             check = partial(check_migrations, options["database"])
             project.targets.append(as_target(check, "migrations"))
-        root = expanded(project.root(), os.environ, has_timeout=bool(parsed.options["timeout"]))
+        root = expanded(project.root(), os.environ)
     except UsageError as error:
         return gate.report_errors(error, parsed.options)
     for note in project.notes:

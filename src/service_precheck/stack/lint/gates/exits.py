@@ -1,0 +1,61 @@
+"""Prove from the manifests that `auto` will end a gate with status 2."""
+
+from __future__ import annotations
+
+from service_precheck.auto.found_targets import Discovery, discover
+from service_precheck.auto.rejections import errors_in
+from service_precheck.core.errors import InvalidInput
+from service_precheck.discovery.servers.addresses import Broken
+from service_precheck.stack.lint.findings import Rule
+from service_precheck.stack.model.api.injection import is_injected, is_opened
+from service_precheck.stack.model.containers.discovered import guessed_targets
+from service_precheck.stack.model.containers.gates import gate
+from service_precheck.stack.model.containers.resolved import ResolvedContainer
+from service_precheck.stack.model.containers.shown_settings import ShownSettings, shown_settings
+from service_precheck.targets.auto import FILE, LOGIN
+from service_precheck.targets.target import Target
+
+
+def proven_errors(container: ResolvedContainer) -> tuple[Rule, list[InvalidInput]]:
+    """Return the errors with which a gate exits, whatever the hidden values are."""
+    call = gate(container)
+    if call.auto is None or (settings := provable_settings(container)) is None:
+        return Rule.EMPTY, []
+    found = discover_in(call.auto, settings.values, container)
+    errors = errors_in(found, call.auto, "", has_other_targets=bool(call.targets))
+    if any(isinstance(reason, Broken) for reason in found.skipped.values()):
+        return Rule.TARGET, [] if settings.may_hide_switch else errors
+    return Rule.EMPTY, [] if settings.may_hide_server else errors
+
+
+def provable_settings(container: ResolvedContainer) -> ShownSettings | None:
+    """Return the settings of a gate with `auto`, unless it may get further settings or targets."""
+    call = gate(container)
+    if call.auto is None or call.auto[FILE] or call.errors or not call.is_complete:
+        return None
+    return shown_settings(container)
+
+
+def discover_in(auto: Target, values: dict[str, str], container: ResolvedContainer) -> Discovery:
+    """Return the servers in some variables of a gate. A login does not change which there are."""
+    auto = auto.with_option(LOGIN, False)
+    return discover(values, auto, (), container.workload.pod_names)
+
+
+def is_undecided(container: ResolvedContainer) -> bool:
+    """Return True if only hidden settings can keep `auto` from ending a gate."""
+    call, settings = gate(container), provable_settings(container)
+    if call.auto is None or call.errors or not call.is_complete or not is_closed(container):
+        return False
+    if (settings and not settings.may_hide_server) or proven_errors(container)[1]:
+        return False
+    has_files = call.env_files or call.auto[FILE]
+    if has_files and guessed_targets(call.auto, (), container, env_files=call.env_files):
+        return False
+    found = discover_in(call.auto, container.expanded(), container)
+    return bool(errors_in(found, call.auto, "", has_other_targets=bool(call.targets)))
+
+
+def is_closed(container: ResolvedContainer) -> bool:
+    """Return False if an annotation opens a gate before it reads its targets."""
+    return not (is_injected(container.spec) and is_opened(container.workload.template))
