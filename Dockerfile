@@ -6,7 +6,7 @@
 # `make image` builds the same files on Debian, with a reproducible digest (docs/reference/image.md).
 
 # The builder does not run the files it collects, so it needs no emulator for another architecture.
-FROM --platform=$BUILDPLATFORM debian:13 AS build
+FROM --platform=$BUILDPLATFORM debian:forky AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends python3-venv
 WORKDIR /project
 COPY requirements requirements

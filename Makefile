@@ -2,7 +2,7 @@
 #
 #   SUITE=...    the suite for `make test` or `make bench`
 #   ARGS=...     more arguments for the command that a target runs
-#   PYTHON=...   the interpreter (default: the first Python 3.11 or later that is found)
+#   PYTHON=...   the interpreter (default: the version in .python-version, or else python3)
 #   WORKERS=...  the number of processes for the slower suites (default: one for each core, but at
 #                least 4, because their tests mostly wait)
 #   WAIT4X=...   the full build of wait4x, for `make bench` (default: wait4x-full in
@@ -15,11 +15,13 @@ MAKEFLAGS += --no-print-directory
 unexport PYTHONDONTWRITEBYTECODE
 export PIP_DISABLE_PIP_VERSION_CHECK := 1
 
-# A command named python3.12 may not work: version managers leave launchers for disabled versions,
+# atheris and cassandra-driver have no wheels for Python 3.15 yet, so .python-version names 3.14.
+PYTHON_VERSION := $(shell cat .python-version)
+# A command with the right name may not work: version managers leave launchers for disabled versions,
 # and Debian's Python has no ensurepip. So each candidate has to run and import the module $(1).
-CANDIDATES := python3 python3.14 python3.13 python3.12 python3.11 /usr/bin/python3
+CANDIDATES := python$(PYTHON_VERSION) python3
 find-python = $(shell for candidate in $(CANDIDATES); do \
-	"$$candidate" -c 'import sys, $(1); sys.exit(sys.version_info < (3, 11))' 2>/dev/null \
+	"$$candidate" -c 'import sys, $(1); sys.exit(sys.version_info < (3, 14))' 2>/dev/null \
 	&& command -v "$$candidate" && break; done)
 
 WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1); \
@@ -81,7 +83,7 @@ serve: .venv/docs.stamp ## serve the site while you edit it (ARGS="-a HOST:PORT"
 	@.venv/docs/bin/zensical serve $(ARGS)
 
 .PHONY: image
-image: dist/image.stamp ## build the container images in dist (needs Debian 12 or 13)
+image: dist/image.stamp ## build the container images in dist (needs Debian 12 or later)
 
 .PHONY: bench
 bench: bench-$(call suite,$(BENCH_SUITES)) ## run the benchmarks (SUITE=local, cluster or outages)
@@ -92,10 +94,11 @@ fuzz: .venv/fuzz.stamp ## look for inputs that break the code (an hour; needs x8
 
 # uv can write one lock file for all supported versions of Python. It has its own environment, so
 # that `make lock` works even if the lock files are broken.
-UV := uv==0.13.9
-LOCK = .venv-lock/bin/uv pip compile --quiet --python-version 3.11 --generate-hashes --system-certs \
+UV := uv==0.14.1
+COMPILE = .venv-lock/bin/uv pip compile --quiet --generate-hashes --system-certs \
 	--no-emit-index-url --no-emit-find-links --no-emit-package service-precheck \
 	--custom-compile-command "make lock" $(ARGS)
+LOCK = $(COMPILE) --python-version $(PYTHON_VERSION)
 LIKE_DEV := --constraints requirements/dev.txt
 # Only rich's Markdown, syntax highlighting and tracebacks import these, and we use none of them.
 FOR_IMAGE := --python-platform linux $(LIKE_DEV) \
@@ -116,7 +119,7 @@ lock: python ## pin the packages in requirements/ (ARGS=--upgrade)
 		--resolution lowest-direct
 	$(LOCK) $(FOR_IMAGE) --extra cli pyproject.toml -o requirements/image.txt
 	$(LOCK) $(FOR_IMAGE) --group drivers --all-extras pyproject.toml -o requirements/image-full.txt
-	$(LOCK) --universal requirements/airflow.in -o requirements/airflow.txt
+	$(COMPILE) --python-version 3.11 --universal requirements/airflow.in -o requirements/airflow.txt
 	$(LOCK) --universal requirements/django-projects.in -o requirements/django-projects.txt
 	$(LOCK) --universal requirements/outages.in --extra cli pyproject.toml -o requirements/outages.txt
 
@@ -222,7 +225,7 @@ bench-unknown:
 .PHONY: python
 python: PYTHON ?= $(call find-python,ensurepip)
 python:
-	@test -n "$(PYTHON)" || { echo "no Python 3.11 or later with ensurepip found (Debian: python3-venv);" \
+	@test -n "$(PYTHON)" || { echo "no Python 3.14 or later with ensurepip found;" \
 		"set PYTHON=/path/to/python" >&2; exit 1; }
 
 # `uv run` creates this environment, too, but without pip.

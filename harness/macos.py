@@ -20,7 +20,7 @@ STUBS = Path(mypy.__file__).parent / "typeshed/stdlib"
 MODULES = ("_socket", "errno", "os/__init__", "select", "signal", "time")
 # The oldest version of Python that the project supports. Later ones have more of these names on
 # macOS.
-OLDEST = (3, 11)
+OLDEST = (3, 14)
 PRETEND = Path(__file__).with_name("pretend_macos.py")
 
 

@@ -63,7 +63,7 @@ def debian_entry(package: Package, architecture: str) -> spdx.Package:
     """Return the entry for a Debian package."""
     url = (
         f"pkg:deb/debian/{quote(package.name)}@{quote(package.version, safe='')}"
-        f"?arch={package.fields['Architecture']}&distro=debian-13"
+        f"?arch={package.fields['Architecture']}&distro=debian-14"
     )
     sha256 = hashlib.sha256(package.deb.read_bytes()).hexdigest()
     entry = _entry(f"{architecture}-{package.name}", package.name, package.version, url, sha256)

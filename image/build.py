@@ -2,7 +2,7 @@
 
     python -m image.build [--output dist] [--offline]
 
-The build needs Debian 12 or 13, because it uses the machine's mirrors. It does not need root,
+The build needs Debian 12 or later, because it uses the machine's mirrors. It does not need root,
 and installs nothing.
 """
 

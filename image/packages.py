@@ -17,9 +17,10 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-SUITE = "trixie"
-# Debian 12.11 and later also have the keys for Debian 13, and their mirrors have the packages.
-_MACHINE_SUITE = rf"(?<=\s)(?:bookworm|{SUITE})(?=(?:-updates|-security)?(?:\s|$))"
+# Debian 14, the first with Python 3.14.
+SUITE = "forky"
+# Debian 12.11 and later also have its keys, and their mirrors have its packages.
+_MACHINE_SUITE = rf"(?<=\s)(?:bookworm|trixie|{SUITE})(?=(?:-updates|-security)?(?:\s|$))"
 # Debian's name for each architecture, and the kernel's.
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "service-precheck")
@@ -197,7 +198,7 @@ def write_sources(folder: Path, suite: str = SUITE) -> list[Path]:
     files = {folder / f"debian.{suffix}": text for suffix, text in sources(suite).items()}
     if not files:
         raise Failed(
-            "this machine has no package sources for Debian 12 or 13; "
+            "this machine has no package sources for Debian 12 or later; "
             "to build the image, use `docker build .`"
         )
     for path, text in files.items():

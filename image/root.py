@@ -54,6 +54,7 @@ OMITTED_MODULES = (
     # tests and development tools
     *("test", "unittest", "doctest", "pdb", "pydoc*", "venv", "_*test*", "_xx*", "xx*"),
     *("bdb", "cProfile", "profile", "pstats", "trace", "pickletools", "modulefinder", "pyclbr"),
+    *("_lsprof", "_remote_debugging"),
     # javaproperties imports only the other parts of `xml`
     "xml/dom",
     # interactive use, graphics and sound
@@ -120,7 +121,7 @@ class Layers:
         python = _standard_library(archive, (*OMITTED_MODULES, *FULL_MODULES))
         self._debian = self._complete(python, self._libraries)
         self._bottom = {
-            "files from Debian 13": _compile(self._debian, toolchain),
+            "files from Debian 14": _compile(self._debian, toolchain),
             Variant.DEFAULT.lock_file: _compile(self._libraries, toolchain),
         }
         self._top = {project.filename: _compile(_unpack([project]) | _scripts(project), toolchain)}
@@ -132,7 +133,7 @@ class Layers:
         libraries = _unpack(self.wheels(variant))
         debian = _standard_library(self._archive, OMITTED_MODULES) | _character_sets(self._archive)
         middle = {
-            "more files from Debian 13": self._added(self._complete(debian, libraries)),
+            "more files from Debian 14": self._added(self._complete(debian, libraries)),
             variant.lock_file: self._added(libraries),
         }
         return self._bottom | middle | self._top

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from .packages import MACHINES, Archive, Failed
 
-PYTHON_VERSION = "3.13"
+PYTHON_VERSION = "3.14"
 INTERPRETER = f"usr/bin/python{PYTHON_VERSION}"
 INTERPRETER_PACKAGE = f"python{PYTHON_VERSION}-minimal"
 STDLIB = f"usr/lib/python{PYTHON_VERSION}"
@@ -24,7 +24,7 @@ LIBRARY_PACKAGES = (
     *("libssl3t64", "libstdc++6", "libzstd1", "zlib1g"),
 )
 # Debian's strip for all architectures, and its library.
-STRIP_PACKAGES = ("binutils-multiarch", "libsframe1")
+STRIP_PACKAGES = ("binutils-multiarch", "libsframe3")
 COMPRESS = """
 import gzip, sys
 sys.stdout.buffer.write(gzip.compress(sys.stdin.buffer.read(), mtime=0))

@@ -17,8 +17,8 @@ from .toolchain import PYTHON_VERSION
 from .variants import Variant
 
 PROJECT = Path(__file__).resolve().parent.parent
-# Debian 13 has glibc 2.41. pip prefers the platforms that come first.
-PLATFORMS = (*(f"manylinux_2_{minor}" for minor in range(41, 16, -1)), "manylinux2014")
+# Debian 14 has glibc 2.43. pip prefers the platforms that come first.
+PLATFORMS = (*(f"manylinux_2_{minor}" for minor in range(43, 16, -1)), "manylinux2014")
 
 
 @dataclass(frozen=True)

@@ -80,8 +80,8 @@ def test_other_packages_are_small(bare: Environment) -> None:
 
 @pytest.mark.parametrize("machine", ["x86_64", "aarch64"])
 def test_alpine_needs_no_compiler(machine: str, tmp_path: Path) -> None:
-    """Each dependency has a wheel for musl, with the oldest and a recent Python."""
-    for python in ("3.11", "3.14"):
+    """Each dependency has a wheel for musl, with each supported Python."""
+    for python in ("3.14", "3.15"):
         platform = (f"--platform=musllinux_1_2_{machine}", f"--python-version={python}")
         pip("download", "--only-binary=:all:", *platform, f"--dest={tmp_path}", ROOT)
     assert list(tmp_path.glob(f"*musllinux*{machine}.whl"))

@@ -223,7 +223,7 @@ def test_wheel_metadata_matches_the_project(built: Path) -> None:
         entry_points = archive.read(f"{metadata}/entry_points.txt").decode()
     assert fields["Name"] == "service-precheck"
     assert fields["License-Expression"] == "MIT"
-    assert fields["Requires-Python"] == ">=3.11"
+    assert fields["Requires-Python"] == ">=3.14"
     optional = [f'{line} ; extra == "{extra}"' for extra in EXTRAS for line in EXTRAS[extra]]
     assert fields.get_all("Requires-Dist") == PROJECT["dependencies"] + optional
     assert "service-precheck=service_precheck.cli.start:main" in entry_points.replace(" ", "")

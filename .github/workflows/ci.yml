@@ -18,20 +18,19 @@ jobs:
   ci:
     runs-on: ubuntu-24.04
     container:
-      image: debian:12
+      image: python:3.14-bookworm
       # The tests create namespaces, control groups and overlays, and expect PID 1 to reap orphans.
       options: --privileged --cgroupns=host --volume /tmp --init --shm-size=1g
     # The first run also installs the servers, and builds some of them.
     timeout-minutes: 90
     steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # Debian's Go is too old to build these servers.
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - uses: mamba-org/setup-micromamba@v3
         with:
@@ -48,7 +47,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.12", "3.13", "3.14", "3.15"]
+        python: ["3.14", "3.15"]
     steps:
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
@@ -63,7 +62,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.14"]
+        python: ["3.14", "3.15"]
     steps:
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
@@ -85,7 +84,7 @@ jobs:
       fail-fast: false
       matrix:
         system: [windows-latest, macos-latest]
-        python: ["3.11", "3.14"]
+        python: ["3.14", "3.15"]
     steps:
       - uses: actions/checkout@v4
         with: {persist-credentials: false}

@@ -13,19 +13,18 @@ jobs:
   all:
     runs-on: ubuntu-24.04
     container:
-      image: debian:12
+      image: python:3.14-bookworm
       # The tests create namespaces, control groups and overlays, and expect PID 1 to reap orphans.
       options: --privileged --cgroupns=host --volume /tmp --init --shm-size=1g
     timeout-minutes: 180
     steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # Debian's Go is too old to build these servers.
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - uses: mamba-org/setup-micromamba@v3
         with:

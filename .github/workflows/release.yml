@@ -19,10 +19,9 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     container:
-      image: debian:12
+      image: python:3.14-bookworm
     timeout-minutes: 60
     steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
         with: {persist-credentials: false}
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -44,6 +43,8 @@ jobs:
 
   build-site:
     runs-on: ubuntu-24.04
+    container:
+      image: python:3.14-bookworm
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
@@ -58,6 +59,8 @@ jobs:
   image:
     needs: [build, build-site]
     runs-on: ubuntu-24.04
+    container:
+      image: python:3.14-bookworm
     timeout-minutes: 15
     environment: release
     permissions:
@@ -74,7 +77,7 @@ jobs:
           name: dist
           path: dist
       - uses: sigstore/cosign-installer@7e8b541eb2e61bf99390e1afd4be13a184e9ebc5 # v3.10.1
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends skopeo
+      - run: apt-get update && apt-get install --yes --no-install-recommends skopeo
       # skopeo stores the login in the file that cosign reads.
       - run: |
           image=$(PYTHONPATH=src python3 -c 'from service_precheck.core import project; print(project.IMAGE)')

@@ -1,5 +1,5 @@
 integration:
-  image: python:3.13
+  image: python:3.15
   services:
     - name: mariadb:11
       alias: db

@@ -34,7 +34,7 @@ ENV PIP_NO_INDEX=1 PIP_FIND_LINKS=/wheels
 
 @pytest.fixture(scope="module")
 def engine(own_image: Image) -> Iterator[Engine]:
-    """Return an engine whose `debian:13` gets its packages in the same way as this machine."""
+    """Return an engine whose `debian:forky` gets its packages in the same way as this machine."""
     with running_engine("--config-file", HERE / "containerd-store.json") as engine:
         folder = engine.folder()
         (folder / "Dockerfile").write_text(BASE)
@@ -44,7 +44,7 @@ def engine(own_image: Image) -> Iterator[Engine]:
         for wheel in wheels.download(Variant.FULL, own_image.architecture, offline=True):
             (folder / wheel.filename).write_bytes(wheel.data)
         engine.import_root(chroot.BUILDER)
-        engine.docker("build", "--network=none", "--tag=debian:13", folder)
+        engine.docker("build", "--network=none", "--tag=debian:forky", folder)
         yield engine
 
 

@@ -40,8 +40,8 @@ for name, bytecode, sources in pickle.load(sys.stdin.buffer):
 
 @pytest.mark.smoke
 def test_is_small(image: Image, variant: Variant) -> None:
-    """To pull the default image, a node downloads at most 19 MB. `full` has at most 37 MB."""
-    limit = 19_000_000 if variant is Variant.DEFAULT else 37_000_000
+    """To pull the default image, a node downloads at most 21 MB. `full` has at most 36 MB."""
+    limit = 21_000_000 if variant is Variant.DEFAULT else 36_000_000
     assert sum(layer["size"] for layer in image.manifest["layers"]) <= limit
 
 
@@ -136,7 +136,7 @@ def test_every_file_comes_from_a_listed_package(image: Image, bill: Json, root: 
         elif name.endswith(".pyc"):
             modules.append((name, data, packaged[without_prefix(name).removesuffix("c")]))
         elif name == PYTHON:
-            assert machine_code(data) in set(map(machine_code, packaged["bin/python3.13"]))
+            assert machine_code(data) in set(map(machine_code, packaged["bin/python3.14"]))
         elif name.endswith("/copyright"):
             assert name.split("/")[-2] in packages
         else:

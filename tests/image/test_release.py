@@ -178,7 +178,6 @@ def test_workflows_only_use_make(path: Path) -> None:
     steps = [step for job in jobs for step in job["steps"]]
     commands = [step["run"] for step in steps if "run" in step]
     called = {target for line in commands for target in re.findall(r"\bmake ([a-z][a-z-]*)", line)}
-    called -= {"python"}  # `apt-get install make python3` does not run make
     assert called <= targets
     assert "self-hosted" not in path.read_text()
     assert not [line for line in commands if re.search(r"\bpip\b|pytest|image\.build", line)]

@@ -55,7 +55,7 @@ OLDER = Root(
     ("busybox-static", "libjemalloc2", "musl", "postgresql-15", "python3", "redis-server"),
 )
 NEWER = Root("docker-newer", "sid", "extract", ("base-files", "busybox-static", "libssl3t64"))
-BUILDER = Root("docker-builder", "trixie", "apt", ("ca-certificates",))
+BUILDER = Root("docker-builder-14", "forky", "apt", ("ca-certificates",))
 
 
 def install(*roots: Root) -> None:

@@ -27,7 +27,7 @@ SERVICES = {
     "mongodb=8.0.23=h8ca7601_0": ("mongod", "mongos"),
     # The tests use this one in its own folder, besides MySQL 9.
     "mysql-server=8.0.33=he45e2b4_6": (),
-    "nodejs=22.22.3=h273caaf_0": ("node", "npm"),
+    "nodejs=26.10.0=ha5cdc1e_0": ("node", "npm"),
     "ollama=0.24.0=cpu_hacd46da_0": ("ollama",),
     "temporalio-cli=1.7.0=h643be8f_0": ("temporal",),
     "vault=2.0.1=hfc2019e_0": ("vault",),

@@ -46,6 +46,10 @@ BASE = (
     "util-linux",
     "zsh",
 )
+# Cassandra, Elasticsearch and OpenSearch need the security manager, which Java 24 has disabled. So
+# they run on Debian's Java 17, and not on the one in PATH.
+JAVA = "/usr/lib/jvm/default-java/bin/java"
+JAVAC = f"{JAVA}c"
 SERVICES = (
     "curl",
     "clickhouse-client",

@@ -121,7 +121,7 @@ def flux() -> None:
 def _coredns(go: str, work: Path, name: str) -> None:
     module = "github.com/coredns/coredns"
     plugins = "".join(f'import _ "{module}/plugin/{plugin}"\n' for plugin in COREDNS_PLUGINS)
-    Path(work, "go.mod").write_text(f"module wanted\n\ngo 1.26\n\nrequire {module} {COREDNS}\n")
+    Path(work, "go.mod").write_text(f"module wanted\n\ngo 1.27\n\nrequire {module} {COREDNS}\n")
     Path(work, "main.go").write_text(
         f'package main\n\n{plugins}import "{module}/coremain"\n\nfunc main() {{ coremain.Run() }}\n'
     )
@@ -160,7 +160,7 @@ def _etcd(go: str, work: Path, name: str) -> None:
     # `go install` refuses this module because of its `replace` lines. So our own module requires
     # it.
     module = "go.etcd.io/etcd/server/v3"
-    Path(work, "go.mod").write_text(f"module wanted\n\ngo 1.26\n\nrequire {module} {ETCD}\n")
+    Path(work, "go.mod").write_text(f"module wanted\n\ngo 1.27\n\nrequire {module} {ETCD}\n")
     Path(work, "wanted.go").write_text(
         f'//go:build wanted\n\npackage wanted\n\nimport _ "{module}"\n'
     )

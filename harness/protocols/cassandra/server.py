@@ -32,7 +32,7 @@ from cryptography.hazmat.primitives.serialization import (
 from harness.daemon import Daemon
 from harness.ports import free_port
 from harness.process import need
-from tools.servers import maven
+from tools.servers import debian, maven
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -130,7 +130,7 @@ class Cassandra(Daemon):
             "logback.configurationFile": f"{self.folder}/logback.xml",
         }
         super().__init__(
-            need("java", "default-jre-headless"),
+            need(debian.JAVA, "default-jre-headless"),
             *JAVA,
             *(f"-D{name}={value}" for name, value in system.items()),
             *(f"--add-exports={name}=ALL-UNNAMED" for name in EXPORTS),

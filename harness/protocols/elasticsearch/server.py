@@ -28,7 +28,7 @@ import pytest
 from harness.daemon import Daemon
 from harness.ports import free_port
 from harness.process import need
-from tools.servers import maven
+from tools.servers import debian, maven
 from tools.servers.paths import cache
 
 if TYPE_CHECKING:
@@ -184,7 +184,7 @@ class Elasticsearch5(Node):
     transport_setting = "transport.tcp.port"
 
     def _argv(self) -> list[str]:
-        java, archive = need("java", "default-jre-headless"), installed("elasticsearch")
+        java, archive = need(debian.JAVA, "default-jre-headless"), installed("elasticsearch")
         for part in ("lib", "modules", "config"):
             shutil.copytree(archive / part, self.folder / part)
         (self.folder / "plugins").mkdir()
@@ -217,7 +217,7 @@ class OpenSearch(Node):
         source = Path(__file__).with_name(f"{self.launcher}.java").read_text()
         launcher = _compile(self.launcher, self._adapt(source), self.server)
         return [
-            *(need("java", "default-jre-headless"), *JAVA, LOG),
+            *(need(debian.JAVA, "default-jre-headless"), *JAVA, LOG),
             *("-cp", f"{launcher}:{self._jars()}", self.launcher),
             *(str(self.folder), *self.plugins, *settings),
         ]
@@ -280,7 +280,7 @@ def _compile(name: str, source: str, server: str) -> Path:
     digest = hashlib.sha256(f"{source}{jars}".encode()).hexdigest()[:16]
     folder = cache() / "launchers" / digest
     if not folder.exists():
-        javac = need("javac", "default-jdk-headless")
+        javac = need(debian.JAVAC, "default-jdk-headless")
         folder.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=folder.parent) as work:
             file, made = Path(work, f"{name}.java"), Path(work, "made")

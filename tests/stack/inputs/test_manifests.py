@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 import yaml
@@ -35,14 +36,16 @@ def chain(first: str, link: str, count: int) -> str:
         (chain("{a: b}", "{<<: [*, *, *]}", 30), "expand to too much text"),
         (chain("x" * 10_000, f"[{'*, ' * 1000}]", 1), "expand to too much text"),
         (chain("x", "[*]", 1000), "more than 200 levels"),
-        ("[" * 100_000, "more than 200 levels"),
+        ("[" * 500, "more than 200 levels"),
+        # libyaml reads ahead, and its newest version then meets a limit of its own.
+        ("[" * 100_000, "more than 200 levels|maximum nesting depth"),
     ],
-    ids=["endless", "lists", "merges", "texts", "deep aliases", "deep"],
+    ids=["endless", "lists", "merges", "texts", "deep aliases", "deep", "deeper"],
 )
 def test_hostile_yaml(text: str, message: str) -> None:
     """A small file can neither crash the reader nor keep it busy."""
     (broken,) = read({"a.yaml": text}, "a.yaml").broken
-    assert message in broken.problem
+    assert re.search(message, broken.problem)
 
 
 @pytest.mark.parametrize(
