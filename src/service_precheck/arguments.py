@@ -146,6 +146,9 @@ class Parser(argparse.ArgumentParser):
             allow_abbrev=False,
             exit_on_error=False,
         )
+        # Unlike the parser, a group adds an option without a formatter. That would load Python's
+        # colour themes, and add a quarter to the instructions for checking a port.
+        self.options = self.add_argument_group("options")
         for option in table:
             self._add_option(option, has_variable=table == GATE_OPTIONS)
 
@@ -159,7 +162,7 @@ class Parser(argparse.ArgumentParser):
             meaning += f" (default: {default})"
         if has_variable:
             meaning += f" [{variable(option)}]"
-        add = partial(self.add_argument, dest=option.name, action="append", help=meaning)
+        add = partial(self.options.add_argument, dest=option.name, action="append", help=meaning)
         if option.kind is FLAG:
             add(*spellings(option), action="append_const", const="true")
             # Templates write `--quiet=false`, but argparse's flags take no value. See `_words`.

@@ -47,9 +47,9 @@ class Syntax(NamedTuple):
         parser = Parser(self.program, self.options)
         parser.usage = f"{self.program} {self.usage}"
         parser.description = self.description
-        parser.add_argument("-h", "--help", action="store_true", help="show this help")
+        parser.options.add_argument("-h", "--help", action="store_true", help="show this help")
         if self.options == GATE_OPTIONS:
-            parser.add_argument("--version", action="store_true", help="show the version")
+            parser.options.add_argument("--version", action="store_true", help="show the version")
         if FROM in self.options:
             parser.epilog = "$PRECHECK_TARGETS adds more targets, one per line."
         return parser
