@@ -125,7 +125,7 @@ class Authority:
             .subject_name(x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)]))
             .issuer_name(issuer.subject)
             .public_key(key.public_key())
-            # Since Python 3.13, clients require this extension.
+            # Python's clients require this extension.
             .add_extension(
                 x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()),
                 critical=False,

@@ -88,15 +88,6 @@ def test_a_file(name, text, libraries, tmp_path):
     assert modules & HEAVY_MODULES - {"hashlib"} == {"webencodings", *libraries}
 
 
-def test_a_port_compiles_no_annotations() -> None:
-    """A named tuple compiles each annotation that is a string, and the first one is expensive."""
-    script = (
-        "import sys, typing; typing.ForwardRef.__init__ = None\n"
-        "import service_precheck.cli.gate, service_precheck.protocols.tcp"
-    )
-    assert "service_precheck.reading" in loaded("-c", script, command=[sys.executable])
-
-
 def test_tls(authority: Authority) -> None:
     """A handshake with a valid certificate needs only the standard library's TLS."""
     with Server(hang, tls=TLS(authority.issue())) as server:

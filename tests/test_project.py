@@ -308,12 +308,6 @@ def test_the_packages() -> None:
         assert len(module.body) == 1, file
 
 
-def test_no_pattern_has_a_possessive_group() -> None:
-    """Before 3.11.5, Python matches `(?:...)*+` wrongly (gh-106052). Write `(?>(?:...)*)`."""
-    possessive = re.compile(r"(?<![(\\])\)(?:[*+?]|\{+[\d,]+\}+)\+")
-    assert [path for path in ROOT.glob("src/**/*.py") if possessive.search(path.read_text())] == []
-
-
 def test_no_test_file_imports_another() -> None:
     """Shared code belongs in a helper module, so that anybody can change or delete a test file."""
     pattern = re.compile(r"^ *from tests\S*\.test_\w+ import", re.MULTILINE)

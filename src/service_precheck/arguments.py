@@ -380,8 +380,7 @@ def _malformed_option(
 def _read_values(option: AnyOption, texts: Sequence[str], place: str, parsed: Arguments) -> None:
     """Set an option to the last of these values, or to all if it may be repeated."""
     values = []
-    # Before Python 3.13, argparse turns the value in `--from=--` into an empty list.
-    for text in (str(text or "") for text in texts):
+    for text in map(str, texts):
         try:
             values.append(option.kind.read(text))
         except UsageError as error:

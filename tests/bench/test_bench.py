@@ -265,8 +265,6 @@ def test_quick_run_writes_results(tmp_path: Path) -> None:
     This test measures only one program, so goals that compare two programs have no result.
     """
     need_root("a network namespace")
-    if not Path("/usr/lib/python3.11").exists():
-        pytest.skip("needs CPython 3.11 as the system's own (Debian 12)")
     words = [sys.executable, "-m", "bench", "--quick", "--only", "cost"]
     words += ["--competitor", "service-precheck", "--output", str(tmp_path)]
     done = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, env=dict(os.environ))

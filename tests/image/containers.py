@@ -88,10 +88,8 @@ class Image:
 
     def unpack(self, folder: Path) -> Path:
         """Unpack all layers into a folder, like a container runtime."""
-        # Debian 12 has Python 3.11.2, whose `extractall` does not accept a filter yet.
-        options: dict[str, Any] = {"filter": "tar"} if hasattr(tarfile, "tar_filter") else {}
         for layer in self.layers():
-            layer.extractall(folder, **options)
+            layer.extractall(folder, filter="tar")
         return folder
 
 

@@ -40,7 +40,7 @@ class Workers:
         self._idle = threading.Semaphore(0)
         self._watches: set[object] = set()
         # In both queues, None only wakes the reader.
-        self._jobs: queue.SimpleQueue[Job | None] = queue.SimpleQueue()  # noqa: TID251 no timeouts
+        self._jobs: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
         self._results: threads.Mailbox[Result | None] = threads.Mailbox()
 
     @property

@@ -19,7 +19,7 @@ from .degradation import SHARING_SECONDS
 from .failure_rules import summarize_failures
 from .health import Requests
 from .loop_watchdog import LoopWatchdog
-from .tracking import OK, OpenCalls, Recorder
+from .tracking import OpenCalls, Recorder
 
 # This key in a WSGI environment or an ASGI scope shows that an outer middleware counts the request.
 COUNTED = "service_precheck.counted"
@@ -107,7 +107,7 @@ class RequestRecorder(Recorder):
 
     def answer(self, request: OpenRequest, status: int) -> None:
         """Record that the response begins, with this HTTP status."""
-        self.close(request, OK if status < 500 else Result.FAILED)
+        self.close(request, Result.OK if status < 500 else Result.FAILED)
 
     def abort(self, request: OpenRequest, error: BaseException) -> None:
         """Record that a request has raised an exception instead of a response."""

@@ -42,8 +42,6 @@ EARLY_CALLS = 100
 # A cancelled call has hung if it has used this share of its slow limit. By default, this includes
 # a caller's timeout of one second.
 HUNG_SHARE = 0.15
-# Python 3.11 looks up the members of an enum slowly.
-OK = Result.OK
 
 
 class Recorder:
@@ -96,8 +94,8 @@ class Recorder:
         ended = clock.monotonic()
         self._open.pop(call_id, None)
         seconds = ended - began
-        if result is OK or result is Result.IGNORED:
-            if result is OK and began > self._last_success:
+        if result is Result.OK or result is Result.IGNORED:
+            if result is Result.OK and began > self._last_success:
                 self._last_success = began
         elif result is not Result.SKIPPED and self._counts_as_failure(result, began, ended, slow):
             error = escaped(error, MAX_ERROR_LENGTH)
@@ -174,7 +172,7 @@ class Tracker:
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         call_id, began = self._open.pop()[0] if len(self._open) == 1 else self._take_own()
         if error is None:
-            self._recorder.end(call_id, began, self._slow, OK)
+            self._recorder.end(call_id, began, self._slow, Result.OK)
         else:
             self._recorder.end(call_id, began, self._slow, *classify(error, self._ignore))
 
@@ -205,7 +203,7 @@ class Tracker:
                 # The real call begins when somebody awaits the result.
                 self._recorder.end(call_id, began, self._slow, Result.SKIPPED)
                 return self._await(result)
-            self._recorder.end(call_id, began, self._slow, OK)
+            self._recorder.end(call_id, began, self._slow, Result.OK)
             return result
 
         wrapper = tracked_async if is_async(function) else tracked

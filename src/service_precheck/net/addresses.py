@@ -1,7 +1,5 @@
 """Host names, IP addresses and ports."""
 
-import errno
-import os
 import re
 import socket
 from socket import AF_INET, AF_INET6
@@ -84,8 +82,4 @@ def endpoint(address: str, port: int) -> tuple[str, int] | tuple[str, int, int, 
         return bare, port, 0, 0
     if zone.isdecimal() and int(zone) < 1 << 32:
         return bare, port, 0, int(zone)
-    try:
-        return bare, port, 0, socket.if_nametoindex(zone)
-    except OSError as error:
-        # CPython 3.11 raises this error without an errno.
-        raise OSError(errno.ENODEV, os.strerror(errno.ENODEV)) from error
+    return bare, port, 0, socket.if_nametoindex(zone)

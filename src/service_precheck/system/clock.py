@@ -4,9 +4,8 @@ import sys
 import time
 from functools import partial
 
-# Before Python 3.13, `time.monotonic` has steps of 16 ms on Windows. freezegun would replace a
-# plain reference to this function.
-_counter = partial(time.perf_counter)
+# freezegun would replace a plain reference to this function.
+_counter = partial(time.monotonic)
 
 
 def monotonic() -> float:

@@ -314,7 +314,7 @@ def _supervised(
 def _preload(path: str) -> None:
     """Read the first byte of a program, so that a file system that hangs blocks only this thread.
 
-    A start that hangs would block all other commands, and before Python 3.11.5 all threads.
+    A start that hangs would block all other commands.
     """
     with suppress(OSError), open_nonblocking(shutil.which(path) or path) as file:
         file.read(1)

@@ -11,7 +11,6 @@ A child has only the thread that forked, so it can never finish what another thr
   its own first TLS connection.
 """
 
-import gc
 import os
 import sys
 import threading
@@ -51,22 +50,11 @@ def _may_hold_lock() -> bool:
     others = {thread.ident for thread in threads.running()} - {threading.get_ident()}
     if not others:
         return False
-    frames = (frame for ident, frame in _innermost_frames().items() if ident in others)
+    innermost = sys._current_frames()  # noqa: SLF001 it is documented, despite its name
+    frames = (frame for ident, frame in innermost.items() if ident in others)
     return any(map(_is_in_locking_module, frames))
 
 
 def _is_in_locking_module(innermost: FrameType) -> bool:
     modules = (frame.f_globals.get("__name__") for frame, _ in traceback.walk_stack(innermost))
     return any(module in LOCKING_MODULES for module in modules)
-
-
-def _innermost_frames() -> dict[int, FrameType]:
-    """Return the frame that each thread is running, by the thread's identifier."""
-    # Before Python 3.11.9, a garbage collection during this call can deadlock (gh-106883).
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        return sys._current_frames()  # noqa: SLF001 it is documented, despite its name
-    finally:
-        if was_enabled:
-            gc.enable()

@@ -6,6 +6,7 @@ stuck on a file system that hangs.
 
 import math
 import os
+import queue
 import sys
 import threading
 import time
@@ -71,36 +72,30 @@ def running() -> list[threading.Thread]:
 
 
 class Mailbox(Generic[T]):
-    """A queue with one reader, who waits with a timeout.
+    """A queue whose reader handles signals while it waits.
 
-    Neither queue of the standard library fits. Before Python 3.13, `SimpleQueue.get` blocks for
-    ever if its timeout passes at the wrong moment. `Queue` holds a mutex in each method, so a
-    signal handler that closes a monitor, or a KeyboardInterrupt, could cause a deadlock.
+    `queue.Queue` holds a mutex in each method, so a signal handler that closes a monitor, or a
+    KeyboardInterrupt, could cause a deadlock.
     """
 
     def __init__(self) -> None:
-        self._items: deque[T] = deque()
-        # This lock guards nothing. A writer releases it to wake the reader.
-        self._wakeup = threading.Lock()
+        self._items: queue.SimpleQueue[T] = queue.SimpleQueue()
 
     def put(self, item: T) -> None:
         """Add an item. This never blocks, so any thread or signal handler may call it."""
-        self._items.append(item)
-        # Another writer may have released the lock already.
-        with suppress(RuntimeError):
-            self._wakeup.release()
+        self._items.put(item)
 
     def get(self, timeout: float | None = None) -> T:
         """Return the oldest item. Raises TimeoutError after `timeout` seconds."""
         deadline = math.inf if timeout is None else clock.monotonic() + timeout
         is_main = threading.current_thread() is threading.main_thread()
         max_wait = SIGNAL_CHECK_SECONDS if is_main else threading.TIMEOUT_MAX
-        while not self._items:
-            remaining = deadline - clock.monotonic()
-            if remaining <= 0:
+        while True:
+            remaining = max(0, deadline - clock.monotonic())
+            with suppress(queue.Empty):
+                return self._items.get(timeout=min(remaining, max_wait))
+            if not remaining:
                 raise TimeoutError
-            self._wakeup.acquire(timeout=min(remaining, max_wait))
-        return self._items.popleft()
 
 
 def call(function: Callable[[], T], name: str, timeout: float | None = None) -> T:

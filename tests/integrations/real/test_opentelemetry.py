@@ -79,8 +79,7 @@ def api() -> Iterator[str]:
 
 
 def async_client(cache: Redis) -> redis.asyncio.Redis:
-    # With a timeout, redis-py uses `wait_for`, which can swallow a cancellation in Python 3.11.
-    return redis.asyncio.Redis(host="127.0.0.1", port=cache.port, socket_timeout=None)
+    return redis.asyncio.Redis(host="127.0.0.1", port=cache.port)
 
 
 async def cancel(call: Awaitable[object]) -> None:

@@ -10,17 +10,13 @@ from __future__ import annotations
 
 import multiprocessing
 import ssl
-import warnings
 from concurrent.futures import ProcessPoolExecutor
 from typing import TYPE_CHECKING, Self
 
-with warnings.catch_warnings():
-    # With Python 3.11, the driver uses a deprecated module of the standard library.
-    warnings.simplefilter("ignore", DeprecationWarning)
-    from cassandra import ConsistencyLevel, DriverException
-    from cassandra.auth import PlainTextAuthProvider
-    from cassandra.cluster import Cluster, NoHostAvailable
-    from cassandra.query import SimpleStatement
+from cassandra import ConsistencyLevel, DriverException
+from cassandra.auth import PlainTextAuthProvider
+from cassandra.cluster import Cluster, NoHostAvailable
+from cassandra.query import SimpleStatement
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
