@@ -4,8 +4,6 @@ It stores each measure in `bench/results/local.json`, from which `make docs` fil
 `docs/explanations/benchmarks.md`. It needs root to create network namespaces.
 """
 
-from __future__ import annotations
-
 import argparse
 import concurrent.futures
 import contextlib
@@ -166,7 +164,7 @@ def wait4x(path: str) -> str:
     program = str(Path(path).resolve())
     try:
         checkers(program)
-    except (Failed, OSError, subprocess.SubprocessError):
+    except Failed, OSError, subprocess.SubprocessError:
         raise argparse.ArgumentTypeError(f"{program} is not a program of wait4x") from None
     return program
 

@@ -6,8 +6,6 @@ The variable `WATCHED_BY` decides who watches the two servers: our monitor, djan
 nobody.
 """
 
-from __future__ import annotations
-
 import os
 
 import redis

@@ -6,8 +6,6 @@ servers of its stack. A label consists of a host's first DNS label and a port. T
 valgrind.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -4,8 +4,6 @@ Some competitors are short loops, like those that people paste into manifests. A
 without a timeout.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

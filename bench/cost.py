@@ -1,7 +1,5 @@
 """The cost of one attempt on a ready target: CPU time, peak memory, and time under a CPU limit."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import tempfile

@@ -6,8 +6,6 @@ documentation.
 its samples are stored there.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Callable, Iterable, Sequence

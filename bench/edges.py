@@ -7,8 +7,6 @@ labels, `a|b` are equivalent Services, and `*` marks a dependency that the manif
 If FOLDER has all stacks of a group, the group's totals go to `bench/results/edges.json`.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`auto` at PostgreSQL and Redis: its CPU time, and its delay."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from .competitors import AUTO, GATE, WAIT4X, InstalledPrograms

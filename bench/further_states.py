@@ -3,8 +3,6 @@
 Each service has one state that looks odd but works, and one in which writes fail at an open port.
 """
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import signal

@@ -6,8 +6,6 @@ there than the kubelet restarts a container.
 Each program has a user of its own in each wait, so the server's log shows its refused logins.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass

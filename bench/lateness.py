@@ -1,8 +1,6 @@
 """Measures how soon programs notice that a target is ready, and how much load they cause until
 then."""
 
-from __future__ import annotations
-
 import dataclasses
 import gc
 import heapq

@@ -12,8 +12,6 @@ before it is the program's root folder. The program then runs as in a container 
 All times come from the monotonic clock, which is the same for all processes of a machine.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

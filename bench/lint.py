@@ -1,7 +1,5 @@
 """Compare `precheck lint` on a large stack with a Python process that only loads its YAML."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tempfile

@@ -5,8 +5,6 @@ chart sets them, and the logins that the application uses. Every secret is inven
 builds the targets, and connects to nothing.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Measures delay, CPU time and peak memory of programs that wait for up to a thousand targets."""
 
-from __future__ import annotations
-
 import functools
 import random
 import time

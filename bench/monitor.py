@@ -7,8 +7,6 @@ the same time, in one network. Every 10 s, a client requests their endpoints, li
 kubelet.
 """
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json

@@ -1,7 +1,5 @@
 """The environment of a measurement: a separate network with a pod's `/etc/resolv.conf`."""
 
-from __future__ import annotations
-
 import contextlib
 import select
 import socket

@@ -1,7 +1,5 @@
 """Docker's published port without a server: its proxy accepts each connection, and closes it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ The ratio of paired samples is the median of the ratios of all pairs. If the mac
 a minute, it slows down both sides of a pair, so the ratio stays the same.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from statistics import mean, median
 

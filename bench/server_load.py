@@ -1,7 +1,5 @@
 """What waiting costs the server: its connections, and the CPU time that a migration then lacks."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import time

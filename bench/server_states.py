@@ -4,8 +4,6 @@ The service's own client decides whether a server is usable: it must be able to 
 real HTTP response. The strict options are the same in all states of a service.
 """
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import sys

@@ -3,8 +3,6 @@
 A fork that races with a thread fails only now and then, so a single start proves little.
 """
 
-from __future__ import annotations
-
 import contextlib
 import tempfile
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The gate competes with wait4x, and with the usual Python driver.
 The driver retries every second, as in a typical home-made init container.
 """
 
-from __future__ import annotations
-
 import contextlib
 import random
 import sys

@@ -1,7 +1,5 @@
 """The options that all benchmarks share, and the code that runs, prints and stores one measure."""
 
-from __future__ import annotations
-
 import argparse
 import resource
 import subprocess

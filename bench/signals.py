@@ -1,7 +1,5 @@
 """Measures how soon the gate reacts to SIGTERM in each phase of a wait, and counts hangs."""
 
-from __future__ import annotations
-
 import platform
 import random
 import signal

@@ -4,8 +4,6 @@ The benchmark pulls no images. So a competitor counts without the base image on 
 published, which favours the competitor.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Iterator

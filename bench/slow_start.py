@@ -1,7 +1,5 @@
 """Measures how late programs exit if a port opens after 10 to 110 s, as a database's does."""
 
-from __future__ import annotations
-
 import contextlib
 import random
 import time

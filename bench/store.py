@@ -1,7 +1,5 @@
 """The stored samples: `bench/results/NAME.json` has a section for each measure of a benchmark."""
 
-from __future__ import annotations
-
 import datetime
 import json
 import os

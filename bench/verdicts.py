@@ -5,8 +5,6 @@ starts the application after one minute in some states. So it gets more time tha
 programs, and the services run at the same time.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shlex
 import subprocess

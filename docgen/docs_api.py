@@ -1,10 +1,9 @@
 """Describe a public name of the library in Markdown, from its signature and its docstring."""
 
-from __future__ import annotations
-
 import dataclasses
 import inspect
 import re
+from annotationlib import Format
 from enum import Enum
 from typing import TYPE_CHECKING
 
@@ -73,7 +72,7 @@ def docstring(value: object) -> str:
 
 def signature(name: str, function: Callable[..., object]) -> str:
     """Return a block of code with the parameters of a function or a class."""
-    found = inspect.signature(function)
+    found = inspect.signature(function, annotation_format=Format.STRING)
     words: list[str] = []
     for parameter in found.parameters.values():
         if parameter.kind is parameter.KEYWORD_ONLY and not any(word[0] == "*" for word in words):

@@ -22,8 +22,6 @@ replaces everything between them:
 with results of the benchmark.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ It contains the page itself, so it follows the reader's choice of light or dark 
 invented, because a real one with a history would take hours.
 """
 
-from __future__ import annotations
-
 import random
 import re
 from dataclasses import replace

@@ -10,8 +10,6 @@ names and ports of a real stack. This needs root, PostgreSQL and Redis:
 Two runs never take exactly the same time. The file stays as it is if only measured numbers changed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import os

@@ -13,8 +13,6 @@
 The marks of a scheme also cover its variant with TLS.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from harness.facts import facts_of

@@ -4,8 +4,6 @@ The build fails if a link or an anchor is broken, or if the navigation lacks a p
 contains the settings, and `docs/.nav.yml` the navigation.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

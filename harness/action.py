@@ -3,8 +3,6 @@
 This knows only the few expressions that `action.yml` uses, and fails on any other.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

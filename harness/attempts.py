@@ -1,7 +1,5 @@
 """Make one attempt on a target, as the gate does."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from service_precheck import reading

@@ -1,7 +1,5 @@
 """Debian's Chromium, which Selenium controls."""
 
-from __future__ import annotations
-
 import os
 
 from selenium.webdriver import Chrome, ChromeOptions, ChromeService

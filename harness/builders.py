@@ -1,7 +1,5 @@
 """Small Kubernetes objects for the tests of `precheck lint`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -5,8 +5,6 @@ continue. `stop()` ends the server, and `start()` starts it again. `wait_until(c
 `check()` is true. It fails if the program ends, or after a timeout.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Render the chart and the Component in `deploy` with the real tools."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """A function that checks whether an error about invalid targets contains a certain message."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

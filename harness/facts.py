@@ -3,8 +3,6 @@
 Each folder `harness/protocols/NAME` with a recording needs a `facts.py` that defines `FACTS`.
 """
 
-from __future__ import annotations
-
 import functools
 import importlib
 from collections.abc import Mapping

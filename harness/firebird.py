@@ -1,7 +1,5 @@
 """`Firebird()`: a real server with the database `shop`, which has the table `orders`."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import tempfile

@@ -14,15 +14,13 @@
 | `folder`    | a folder with a short name, because a Unix socket's path has at most 107 bytes |
 """
 
-from __future__ import annotations
-
 import contextlib
 import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 import pytest
 
@@ -35,13 +33,11 @@ from harness.tls import Authority
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 
-T = TypeVar("T")
-
 
 class Enter(Protocol):
     """The type of the function that the fixture `enter` returns."""
 
-    def __call__(self, manager: AbstractContextManager[T], /) -> T:
+    def __call__[T](self, manager: AbstractContextManager[T], /) -> T:
         """Enter a context manager, and leave it when the test ends."""
         ...
 

@@ -11,8 +11,6 @@ While a fast test runs, these rules apply:
 A test that breaks a rule fails on every machine, and the message names the rule.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import http.client

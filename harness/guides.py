@@ -1,7 +1,5 @@
 """Read the examples on the pages of the documentation, so that tests can run them."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -32,8 +32,6 @@ and `opened`. `web.requests` lists all requests. `Request.raw` contains all byte
 its requests.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gzip
 import http

@@ -7,8 +7,6 @@
 A start takes many seconds, so share one server, and give each test a client of its own.
 """
 
-from __future__ import annotations
-
 import shutil
 import signal
 import tempfile

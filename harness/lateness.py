@@ -1,7 +1,5 @@
 """Compare the output of a real gate, although a busy machine may make it late."""
 
-from __future__ import annotations
-
 import re
 
 

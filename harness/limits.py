@@ -14,8 +14,6 @@ If process 1 does not handle a signal, the kernel drops the signal. If SIGKILL e
 exit status is that of `unshare`, which is 1 instead of 137.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import os

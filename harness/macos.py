@@ -6,8 +6,6 @@ everything that Python has only on Linux, by the type checker's description of t
 It does not prove that everything works there.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Iterator

@@ -13,8 +13,6 @@ A DNS server in memory copies the ID and the question of each query. The script 
 its answer: ten bytes of the header, and the records.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import functools

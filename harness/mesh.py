@@ -17,8 +17,6 @@ port `PORT6` of `SERVER6`.
 `Mesh(redirected=False)` has the same two networks, but no mesh.
 """
 
-from __future__ import annotations
-
 import contextlib
 import subprocess
 import tempfile

@@ -5,8 +5,6 @@ changes lengths, and deletes, repeats or swaps parts of the reply. In half of al
 the lengths in front of the changed place, so that the client accepts the message around it.
 """
 
-from __future__ import annotations
-
 import re
 from random import Random
 

@@ -45,8 +45,6 @@ behind one address, and queries reach them in turn.
 `dns.queries` lists every `Query` in order. `dns.malformed` lists every packet that is not a query.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import os
@@ -298,7 +296,7 @@ class ScriptedDNS:
         try:
             message = dns.message.from_wire(wire)
             question = message.question[0]
-        except (dns.exception.DNSException, IndexError):
+        except dns.exception.DNSException, IndexError:
             with self._lock:
                 self.malformed.append(wire)
             return None

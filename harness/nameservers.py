@@ -21,8 +21,6 @@ They listen on a free port of 127.0.0.1, unless you set `host`, `port` or `place
 | `daemon`                                         | its `daemon.Daemon`, to pause or stop it     |
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os
@@ -106,7 +104,7 @@ class NameServer:
     def _answers(self) -> bool:
         try:
             self.ask(ALIVE, "HINFO", timeout=0.3)
-        except (dns.exception.DNSException, OSError):
+        except dns.exception.DNSException, OSError:
             return False
         return True
 

@@ -38,8 +38,6 @@ With `HUNG` in `inside`, the folder /mnt is on a file system that never replies,
 its server. A program that opens a file there waits forever, and only SIGKILL ends it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import fcntl
@@ -55,7 +53,7 @@ import tempfile
 import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Self, TypeVar
+from typing import TYPE_CHECKING, Self
 
 import pytest
 
@@ -64,7 +62,6 @@ from harness.process import need, need_root
 if TYPE_CHECKING:
     from types import TracebackType
 
-T = TypeVar("T")
 Channel = socket.socket  # another name, because `NetworkNamespace` has a method named `socket`
 CLONE_NEWNET = 0x40000000
 HOST, NET, PORT, PROHIBITED, RESET = "host", "net", "port", "prohibited", "reset"
@@ -94,7 +91,7 @@ def resolv_conf(*servers: str, search: Sequence[str] = (), options: str = "") ->
     return "".join(f"{line}\n" for line in lines)
 
 
-def inside(network: str, call: Callable[[], T]) -> T:
+def inside[T](network: str, call: Callable[[], T]) -> T:
     """Run `call` in the network namespace that this file represents, and return its result.
 
     The call runs in a new thread.
@@ -194,7 +191,7 @@ class NetworkNamespace:
         command line follows. (`ip netns exec` would hide the cgroups.)"""
         return [self._nsenter, f"--net=/run/netns/{self.name}", "--"]
 
-    def inside(self, call: Callable[[], T]) -> T:
+    def inside[T](self, call: Callable[[], T]) -> T:
         """Run `call` in this network and return its result.
 
         Sockets and threads that it creates stay in the network.

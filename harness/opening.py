@@ -1,7 +1,5 @@
 """A check that the gate opens when a driver can use the service, and not earlier."""
 
-from __future__ import annotations
-
 import json
 import time
 from typing import TYPE_CHECKING

@@ -10,8 +10,6 @@ h11, h2, json and urllib return new objects without the mark, so the fixture als
 results.
 """
 
-from __future__ import annotations
-
 import functools
 import re
 from collections.abc import Callable, Iterator

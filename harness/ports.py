@@ -5,8 +5,6 @@ No two processes of the test suite get the same port from `free_port()`, or the 
 well-known port. Only root can start such a server.
 """
 
-from __future__ import annotations
-
 import random
 import socket
 import sys

@@ -12,8 +12,6 @@ these differences affect the package:
   succeeds.
 """
 
-from __future__ import annotations
-
 import errno
 import importlib
 import os

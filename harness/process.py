@@ -30,8 +30,6 @@ See `limits` and `netns` for what a program can run `inside`, and `daemon` for s
 the same for conda-forge.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import io

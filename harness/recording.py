@@ -29,8 +29,6 @@ Some servers, like Kafka's brokers, send their own address to the client. The re
 port in this address with its own port, so that the client connects to the replay again.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

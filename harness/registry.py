@@ -1,7 +1,5 @@
 """A real OCI registry, without TLS."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

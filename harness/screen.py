@@ -3,8 +3,6 @@
 It fails if the table uses an escape sequence that some terminals may not know.
 """
 
-from __future__ import annotations
-
 import re
 
 # An escape sequence of ECMA-48: its start, private marker, parameters and final byte.

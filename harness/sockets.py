@@ -28,8 +28,6 @@ You can change `server.behaviour` at any time. The new behaviour applies to late
 `server.opened_at` is the monotonic time at which the port opened.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import select

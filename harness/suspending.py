@@ -1,7 +1,5 @@
 """Suspend and resume gates and monitors, for the tests and the benchmark."""
 
-from __future__ import annotations
-
 import random
 import signal
 import time

@@ -23,8 +23,6 @@ list the errors, the connections and the requested names. For a server that hang
 handshake, use `Server(hang)`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import datetime
 import shutil

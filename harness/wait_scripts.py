@@ -10,8 +10,6 @@ gate's side of their lines. To run such a program too, put it into a folder unde
 `OPTIONAL`, and set `PRECHECK_ORIGINALS` to that folder.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -21,8 +21,6 @@ which is also its document root:
 and `{"status": "DOWN"}`. After `health.ready = True`, it returns 200 and `{"status": "UP"}`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import shutil

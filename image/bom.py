@@ -1,7 +1,5 @@
 """Write the bill of materials: an SPDX 2.3 document that lists all packages in the image."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from datetime import datetime

@@ -6,8 +6,6 @@ The build needs Debian 12 or later, because it uses the machine's mirrors. It do
 and installs nothing.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -1,7 +1,5 @@
 """The Helm chart as an OCI artifact (https://helm.sh/docs/topics/registries/)."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -6,8 +6,6 @@ architectures. So a tool that reads only the first entry still finds all of them
 image store reads only `manifest.json`, which has no index.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -5,8 +5,6 @@ It checks each package against the hash in Debian's signed index. It does not in
 run their scripts. The image, the benchmarks and the test servers all use it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import hashlib

@@ -8,8 +8,6 @@ A release signs with the identity of the CI job. A dry run signs with a temporar
 $RELEASE_TAG is the tag of the release, if there is one.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gzip
 import hashlib

@@ -11,8 +11,6 @@ Python imports such files itself, and never has to compile or write anything.
 The image `full` has the same three layers, and two more below our wheel.
 """
 
-from __future__ import annotations
-
 import argparse
 import fnmatch
 import io

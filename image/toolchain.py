@@ -4,8 +4,6 @@ Bytecode depends on the version of Python, and compressed data on that of zlib. 
 that are in the image, the same packages give the same digest on every machine.
 """
 
-from __future__ import annotations
-
 import platform
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """Build our wheel, and download the locked wheels of its dependencies."""
 
-from __future__ import annotations
-
 import hashlib
 import importlib.metadata
 import io

@@ -5,8 +5,6 @@ reason at the end. With CI=true, these tests fail instead, because nobody would 
 test in CI.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import threading

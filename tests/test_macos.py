@@ -4,8 +4,6 @@ lacks.
 The workflow `ci` runs them on a real Mac. See `harness.macos`.
 """
 
-from __future__ import annotations
-
 import base64
 import errno
 import os

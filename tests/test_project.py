@@ -1,9 +1,9 @@
 """The project's own files: pinned dependencies, make targets, licence, built package and the CI
 script."""
 
-from __future__ import annotations
-
 import ast
+import importlib
+import inspect
 import os
 import re
 import shutil
@@ -314,3 +314,12 @@ def test_no_test_file_imports_another() -> None:
     assert [
         path for path in (ROOT / "tests").rglob("*.py") if pattern.search(path.read_text())
     ] == []
+
+
+@pytest.mark.parametrize("module", ["service_precheck", "service_precheck.plugin"])
+def test_public_signatures_can_be_inspected(module):
+    """Frameworks and mocks read signatures, which evaluates their annotations."""
+    for _, public in inspect.getmembers(importlib.import_module(module), callable):
+        for _, function in [("", public), *inspect.getmembers(public)]:
+            if inspect.isfunction(function):
+                assert inspect.signature(function) is not None

@@ -1,7 +1,5 @@
 """Secrets in text from outside are masked in every spelling, and no mask gives a secret away."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import html

@@ -5,8 +5,6 @@ it wherever they can: in the status line, the headers, the page and the greeting
 that the gate shortens the text in the middle of the canary.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 import socket

@@ -4,8 +4,6 @@ Version 1 has a hierarchy for each controller, and version 2 has one for all. `g
 path within a hierarchy, such as `cluster/node-1`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

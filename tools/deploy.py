@@ -4,8 +4,6 @@ Helm renders `policy.yaml` from the chart. The Component needs the same patches 
 a pod template, and all of them again for Flux's post-renderer. kustomize has no loops for that.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

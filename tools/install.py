@@ -14,8 +14,6 @@ is quick if nothing is missing.
 | `docker`   | Docker, Compose, and the files of base images                                |
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

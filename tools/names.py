@@ -9,8 +9,6 @@ This removes each paragraph that starts with "Nothing is published yet". If the 
 a colon, it also removes the next block of code.
 """
 
-from __future__ import annotations
-
 import re
 import runpy
 import sys

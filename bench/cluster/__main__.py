@@ -4,8 +4,6 @@ It starts a new cluster for each measure, and stores the samples in `bench/resul
 Like `make test SUITE=cluster`, it needs root, Debian, Go and micromamba.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Callable, Iterator

@@ -7,8 +7,6 @@ The variants differ only in their init containers. Each variant has two phases:
 2. In a new namespace, we hold the migration back for longer than the chart waits.
 """
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import os

@@ -4,8 +4,6 @@ Miniflux and Airflow start once without any gate, and once with only the annotat
 samples, and the error before each restart, go to `bench/results/auto.json`.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import time

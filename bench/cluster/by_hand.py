@@ -1,7 +1,5 @@
 """The time from the runbook's `kubectl annotate` until three waiting pods are ready."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 

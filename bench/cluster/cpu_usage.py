@@ -6,14 +6,12 @@ took. This includes the time that the hypervisor took. It also includes the kern
 packets, so a few percent are normal on an otherwise idle machine.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from bench import store
 from harness.cluster.helpers import Cluster
@@ -25,8 +23,6 @@ from tools.cluster.settings import control_group
 MAX_BUSY_PERCENT, QUIET_SECONDS, TIMEOUT_SECONDS = 10.0, 3.0, 600.0
 # After this many tries, a result counts even if the machine was not quiet.
 MAX_TRIES = 3
-
-T = TypeVar("T")
 
 
 @contextlib.contextmanager
@@ -87,7 +83,7 @@ def quiet() -> None:
             return
 
 
-def undisturbed(measure: Callable[[], T], others: Callable[[T], float]) -> T:
+def undisturbed[T](measure: Callable[[], T], others: Callable[[T], float]) -> T:
     """Call `measure` until the machine is quiet during a call, but at most three times.
 
     Return the last result. For each result, `others` returns the percentage of CPU time that other

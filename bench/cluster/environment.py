@@ -5,8 +5,6 @@ query of each search list would time out. The programs that we compare with the 
 retry less often than in a real cluster.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import subprocess
@@ -85,6 +83,6 @@ def answers(network: Network, server: str) -> bool:
     question = dns.message.make_query("alive.invalid.", "A")
     try:
         inside(network.file, lambda: dns.query.udp(question, server, 0.5))
-    except (dns.exception.DNSException, OSError):
+    except dns.exception.DNSException, OSError:
         return False
     return True

@@ -8,8 +8,6 @@ Both figures include what runc uses in the group before it starts the program. T
 includes cached pages of the files that the container was the first to read.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Iterable

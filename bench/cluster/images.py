@@ -1,7 +1,5 @@
 """The images of the other programs: the nslookup loop on Debian, and wait4x with its libraries."""
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 

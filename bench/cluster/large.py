@@ -3,8 +3,6 @@
 The API server is simulated, but kubectl is real. A command's figures include its runs of kubectl.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

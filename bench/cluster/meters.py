@@ -8,8 +8,6 @@
 - DNS queries, CPU time: CoreDNS's metrics
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import re

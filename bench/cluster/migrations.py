@@ -4,8 +4,6 @@ Flux releases the migrations example, as in `harness.cluster.migrations.story`. 
 replaces the annotation of the shop. The Job keeps its own gate, which waits for the database.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 

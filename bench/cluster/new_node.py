@@ -6,8 +6,6 @@ image volume before they start. The node already has the images of the gates.
 Each run has its own image and its own Service, so the runs can overlap.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable, Iterator

@@ -5,8 +5,6 @@ annotation, one without a gate, and one with wait4x as an init container. The sa
 `bench/results/operator.json`.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from functools import partial

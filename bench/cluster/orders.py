@@ -1,7 +1,5 @@
 """Counts the restarts of the MySQL example in many random orders, on an overloaded cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 

@@ -1,7 +1,5 @@
 """The results of a story: a table row for each figure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from bench.competitors import GATE

@@ -4,8 +4,6 @@ It implements the two requests of a pull from the OCI distribution specification
 `/v2/NAME/manifests/REFERENCE` and `/v2/NAME/blobs/DIGEST`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import tarfile

@@ -4,8 +4,6 @@ The kubelet's back-off decides this time, so each pair of pods gets its correcti
 of a cycle of restarts. The full measure takes 40 minutes.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from datetime import datetime

@@ -3,8 +3,6 @@
 Each program runs in the network of its own pod, because the kernel limits each pod's refusals.
 """
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import subprocess

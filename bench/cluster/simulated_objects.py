@@ -4,8 +4,6 @@ Each team has a database, a cache and 28 applications, with 100 pods in all. A p
 Every second application has a gate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto

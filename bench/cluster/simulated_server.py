@@ -3,8 +3,6 @@
 It ignores selectors, and has none of the delays of a real server.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 from collections import defaultdict

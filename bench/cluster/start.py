@@ -4,8 +4,6 @@ Each gate checks a name that exists, without a CPU limit. It runs as an init con
 the application's container.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import time

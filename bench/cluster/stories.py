@@ -10,8 +10,6 @@ These restarts would make the critical path longer and the goal too easy. So on 
 the container first waits for the name.
 """
 
-from __future__ import annotations
-
 import contextlib
 import subprocess
 import sys

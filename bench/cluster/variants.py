@@ -15,8 +15,6 @@ Without our gate, a Job may need retries to succeed. So we remove its `backoffLi
 gets the default number of retries.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator
 from typing import Any

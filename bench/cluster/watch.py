@@ -1,7 +1,5 @@
 """Follows the pods of a namespace: when they become Ready, and how often they restart."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import threading

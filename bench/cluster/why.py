@@ -4,8 +4,6 @@ One workload lacks a Secret. 98 others wait for it in a tree, and for a cache th
 gates keep running on the same cores during the measure.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -4,8 +4,6 @@ It stores each measure in `bench/results/outages.json`. With `--quick`, the case
 alerts.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -8,8 +8,6 @@ because two processes of one program differ a little in speed.
 All of Horizon's servers create spans, so the figure does not include OpenTelemetry's own cost.
 """
 
-from __future__ import annotations
-
 import os
 import random
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Starts the two applications, each with servers of its own."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess
@@ -78,7 +76,7 @@ def get(port: int, path: str, timeout: float, headers: Mapping[str, str] | None 
             connection.request("GET", path, headers=headers or {})
             response = connection.getresponse()
             body = response.read()
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return Reply(sent, time.monotonic(), None)
     return Reply(sent, time.monotonic(), response.status, body)
 

@@ -1,7 +1,5 @@
 """A real Prometheus with the configuration and the alerts in `examples/monitoring`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Turns the record of a case into figures. All times are `monotonic()`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Plays one case, and records the replies to the users and to all watchers."""
 
-from __future__ import annotations
-
 import itertools
 import random
 import threading

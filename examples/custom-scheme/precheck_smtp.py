@@ -3,8 +3,6 @@
 Each attempt reads the greeting, sends QUIT and closes the connection.
 """
 
-from __future__ import annotations
-
 from service_precheck.plugin import (
     TEXT,
     Attempt,

@@ -1,7 +1,5 @@
 """Run `precheck why` in the cluster."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from pathlib import Path

@@ -10,8 +10,6 @@ They apply manifests, and read the state, events and logs of pods.
 The tests apply the examples from the documentation, and replace only the images and the namespace.
 """
 
-from __future__ import annotations
-
 import fcntl
 import json
 import re

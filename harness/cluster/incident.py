@@ -1,7 +1,5 @@
 """The situation in which somebody follows the runbook."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 
 from harness.cluster.helpers import Namespace, Object, until

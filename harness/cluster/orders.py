@@ -1,7 +1,5 @@
 """Apply the objects of the MySQL example in a random order, for the tests and the benchmark."""
 
-from __future__ import annotations
-
 import random
 
 from harness.cluster.helpers import EXAMPLES, Namespace, Object

@@ -1,7 +1,5 @@
 """Write annotated pods, and give them a gate with the policy or with the Component."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Iterator

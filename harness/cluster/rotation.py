@@ -1,7 +1,5 @@
 """PostgreSQL, and applications whose Secrets have an outdated password."""
 
-from __future__ import annotations
-
 from harness.cluster.helpers import Namespace, Object, new
 from harness.cluster.workloads import workload
 from service_precheck.arguments import WAIT_FOR

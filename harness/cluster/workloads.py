@@ -1,7 +1,5 @@
 """Images and manifests that several cluster tests share."""
 
-from __future__ import annotations
-
 import subprocess
 
 from harness.cluster.helpers import (

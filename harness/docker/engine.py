@@ -1,7 +1,5 @@
 """A real Docker engine in its own namespaces. It pulls nothing, and leaves nothing behind."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

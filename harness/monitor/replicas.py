@@ -14,8 +14,6 @@ A replica is a `Daemon`: `stop` and `start` restart its container, and the pod w
 stays.
 """
 
-from __future__ import annotations
-
 import contextlib
 import sys
 import threading

@@ -10,8 +10,6 @@ line. The code in `before` and `after` runs around the guides' lines. The tests 
 `servers` share this module.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """A PostgreSQL cluster that the real CloudNativePG operator runs, and what can happen to it."""
 
-from __future__ import annotations
-
 import json
 import os
 import tempfile

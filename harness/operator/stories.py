@@ -4,8 +4,6 @@ Miniflux exits if it cannot reach its database at the start. Several Deployments
 side, each with its own way to wait and its own database. Each story replaces one pod of each.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

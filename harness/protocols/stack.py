@@ -10,8 +10,6 @@ For each service, a separate process calls the driver every few milliseconds unt
 All times come from the monotonic clock, which is the same for all processes.
 """
 
-from __future__ import annotations
-
 import contextlib
 import multiprocessing
 import socket

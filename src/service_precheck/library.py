@@ -5,8 +5,6 @@ threads. When the call returns, idle threads end at once, and busy threads end a
 attempt. Errors in the input raise `UsageError` before the first probe.
 """
 
-from __future__ import annotations
-
 import atexit
 import logging
 import math

@@ -1,7 +1,5 @@
 """The benchmark measures correctly, and its tables show the right figures."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

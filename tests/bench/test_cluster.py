@@ -1,7 +1,5 @@
 """Tests of the benchmark on a cluster: its measurements and its calculations."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from pathlib import Path

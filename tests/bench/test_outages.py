@@ -1,7 +1,5 @@
 """How the benchmark of outages turns replies into figures."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A run stores its samples, and the page of the benchmarks shows them."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

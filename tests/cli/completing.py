@@ -1,7 +1,5 @@
 """Ask the shell completion for its choices."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from harness.process import CLI, run

@@ -1,7 +1,5 @@
 """`precheck help CAUSE`: what each cause means and what to do about it."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

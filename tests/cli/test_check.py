@@ -1,7 +1,5 @@
 """`precheck check`: the results as text and as JSON, and the exit status."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

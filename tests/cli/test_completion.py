@@ -1,8 +1,6 @@
 """Shell completion in real shells. The tests type a line into a terminal, press Tab, and read the
 result."""
 
-from __future__ import annotations
-
 import os
 import pty
 import select

@@ -1,8 +1,6 @@
 """The example package that adds the scheme `smtp`. The tests install it with pip, and use it in the
 gate, the CLI and the library."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`precheck demo`: what it shows, how it ends, and that no file or process remains."""
 
-from __future__ import annotations
-
 import re
 import signal
 from collections.abc import Callable

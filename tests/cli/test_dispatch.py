@@ -1,7 +1,5 @@
 """`precheck` without a subcommand, with an unknown one, and with each subcommand's `--help`."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`precheck explain`, which shows what the gate would do with a target."""
 
-from __future__ import annotations
-
 import _socket
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`precheck help`: the overview, and the pages about schemes, options and subcommands."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """`precheck monitor`: its log, its errors, and its end."""
 
-from __future__ import annotations
-
 import signal
 import time
 import urllib.error

@@ -3,8 +3,6 @@
 tests/cluster/test_policy.py shows what the policy does in a real cluster.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

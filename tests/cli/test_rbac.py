@@ -4,8 +4,6 @@
 that the gate needs.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`--ready-file` exists only while the gate is open. tests/docker tries it with Compose."""
 
-from __future__ import annotations
-
 import select
 import signal
 import socket

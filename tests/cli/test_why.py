@@ -1,7 +1,5 @@
 """The command line of `precheck why`, with a kubectl that answers from a snapshot."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Service accounts for gates, and the objects that these gates wait for."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections import Counter

@@ -13,8 +13,6 @@ logs of the namespaces that it has used.
 With `PRECHECK_CLUSTER=keep`, the tests use the cluster that is already running, and do not stop it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Generator, Iterator

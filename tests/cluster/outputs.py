@@ -1,7 +1,5 @@
 """Compare the output of kubectl with the lines that a page shows."""
 
-from __future__ import annotations
-
 import re
 
 from harness.cluster.helpers import EXPECTED, IMAGES, Namespace, until

@@ -1,7 +1,5 @@
 """Find out whether the pods of a stack have got as far as those in its snapshot."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 

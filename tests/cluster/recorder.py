@@ -1,7 +1,5 @@
 """Take the snapshots from which `make test` answers the requests of `precheck why`."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

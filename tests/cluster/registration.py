@@ -1,7 +1,5 @@
 """Register the tests' admission webhook."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 from contextlib import contextmanager

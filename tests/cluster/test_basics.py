@@ -1,7 +1,5 @@
 """Tests of pods whose gate waits for a name, and of the test cluster itself."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

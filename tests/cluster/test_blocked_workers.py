@@ -3,8 +3,6 @@
 Our earlier recipes run at the same time. They show that this outage can do harm.
 """
 
-from __future__ import annotations
-
 import re
 import sysconfig
 import time

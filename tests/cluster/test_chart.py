@@ -4,8 +4,6 @@ The suite `policy` runs these tests again, with Helm 4. They all install the sam
 objects, so they must run one after another.
 """
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 

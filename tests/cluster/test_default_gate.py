@@ -4,8 +4,6 @@ Such a gate must recover from a corrected Secret, but must never fail a pod that
 All workloads run at the same time, because each has to wait for minutes.
 """
 
-from __future__ import annotations
-
 import itertools
 from typing import NamedTuple
 

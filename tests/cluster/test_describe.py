@@ -3,8 +3,6 @@
 The tests check this for gates that wait, that have given up, or that have an invalid target.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from harness.cluster.helpers import Namespace

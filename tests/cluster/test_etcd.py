@@ -5,8 +5,6 @@ One app waits for the names of three members, and another app waits for a quorum
 The tests apply all objects at once.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from harness.cluster.helpers import (

@@ -1,7 +1,5 @@
 """The chart of the guide for authors, in a restricted namespace without the admission policy."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

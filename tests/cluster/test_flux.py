@@ -7,8 +7,6 @@ cannot be built from its Go module. Instead, the tests themselves serve an archi
 and chart, and write the status of the GitRepository or HelmChart.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from pathlib import Path

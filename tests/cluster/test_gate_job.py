@@ -1,7 +1,5 @@
 """The Job that runs the gate, with Helm. `test_flux.py` tests it with Flux."""
 
-from __future__ import annotations
-
 import re
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`precheck graph --cluster` and `precheck lint --cluster` need only the role `view`."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

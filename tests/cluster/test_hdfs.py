@@ -1,7 +1,5 @@
 """The HDFS example. Ten pods start at once, and a gate in each pod waits for its dependencies."""
 
-from __future__ import annotations
-
 import pytest
 
 import tools.cluster.hadoop

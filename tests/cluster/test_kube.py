@@ -6,8 +6,6 @@ Most gates run as processes in the first node's network. Each test has its own s
 the audit log shows which requests the test's gates sent.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 import subprocess

@@ -1,7 +1,5 @@
 """`auto` with PostgreSQL behind PgBouncer. The servers start before the user exists."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

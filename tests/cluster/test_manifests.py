@@ -3,8 +3,6 @@
 The tests replace only the images and the namespace.
 """
 
-from __future__ import annotations
-
 import json
 import re
 

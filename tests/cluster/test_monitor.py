@@ -1,7 +1,5 @@
 """The monitor example: which replicas of an app get requests while a dependency is down."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """You can apply the objects of the MySQL example one by one, in any order."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.cluster.helpers import Namespace, until

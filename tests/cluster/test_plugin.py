@@ -3,8 +3,6 @@
 These tests need kubectl, but no cluster.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

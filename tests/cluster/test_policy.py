@@ -1,7 +1,5 @@
 """The admission policy and the Component, which add a gate to annotated pods."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

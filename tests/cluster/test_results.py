@@ -1,7 +1,5 @@
 """What `why` and `lint --cluster` learn from the gates of many workloads."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

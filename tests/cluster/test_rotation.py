@@ -1,7 +1,5 @@
 """Pods recover on their own after somebody has corrected a rotated password."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.cluster.helpers import Namespace, Object, new, until

@@ -3,8 +3,6 @@
 tests/policy switches the policy off under Argo CD, and uninstalls it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

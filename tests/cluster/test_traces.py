@@ -6,8 +6,6 @@ Each test starts a second cluster from a copy of this checkout, while this check
 running.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

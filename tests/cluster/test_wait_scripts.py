@@ -4,8 +4,6 @@ Each test takes its lines from the page, and runs both sides in several states o
 `harness/wait_scripts.py` explains how to provide k8s-wait-for and kubernetes-entrypoint.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

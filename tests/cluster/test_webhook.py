@@ -1,7 +1,5 @@
 """The documented recipe for an admission webhook."""
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

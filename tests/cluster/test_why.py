@@ -5,8 +5,6 @@ All stacks run at the same time. With `PRECHECK_SNAPSHOTS=write`, the tests also
 that `make test` uses.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time

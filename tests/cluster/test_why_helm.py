@@ -1,7 +1,5 @@
 """`precheck why` recognizes a hook of the real Helm, with the role `view`."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

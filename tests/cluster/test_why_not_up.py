@@ -1,7 +1,5 @@
 """`precheck why` finds faults that ready pods hide. Each test asks at a chosen moment."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

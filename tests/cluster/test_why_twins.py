@@ -11,8 +11,6 @@ All other statuses, all events and logs, and the failed call of the webhook are 
 With `PRECHECK_SNAPSHOTS=write`, the tests also renew the snapshots that `make test` uses.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 The tests apply all objects at once.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -4,8 +4,6 @@ Its arguments are a port, a certificate, its key, and a file. It denies all unti
 A fifth argument replaces the JSON patch that adds the label.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import ssl

@@ -1,7 +1,5 @@
 """The files in `deploy`, with the tools that read them. tests/cluster applies them."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

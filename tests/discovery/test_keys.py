@@ -1,7 +1,5 @@
 """What the name of a variable, an option or a setting says."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.discovery.settings.names import Meaning, key_named

@@ -1,7 +1,5 @@
 """The guide's examples with a real engine, and with both Debian's and the newest Compose."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Docker builds, loads and pulls the images of `make image`. This engine has containerd's store."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

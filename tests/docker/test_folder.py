@@ -1,7 +1,5 @@
 """The folder `/precheck` works in other images, with only the lines from the guide."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The files in `examples/` are valid, and the documented commands work with them."""
 
-from __future__ import annotations
-
 import ast
 import re
 import shlex

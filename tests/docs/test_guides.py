@@ -1,8 +1,6 @@
 """The examples in the guides work. Those that need servers are in `tests/examples/real`, and
 those that need Kubernetes are in `tests/cluster`."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the documentation: its links and commands work."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The pictures in the documentation are valid, and show what the program prints."""
 
-from __future__ import annotations
-
 import re
 import xml.etree.ElementTree as ET
 

@@ -1,7 +1,5 @@
 """Every target in a YAML example is in quotes, because YAML changes some targets without them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

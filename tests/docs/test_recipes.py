@@ -1,7 +1,5 @@
 """The recipes in the folder `contributing` work if you follow them."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The pages about schemes and targets show only valid targets, and all options."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The site builds strictly, and people can navigate and search it in Chromium."""
 
-from __future__ import annotations
-
 import shutil
 import threading
 from collections.abc import Iterator

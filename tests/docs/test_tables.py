@@ -1,7 +1,5 @@
 """The tables in the documentation match the code: schemes, options, causes and exit statuses."""
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The page "Replace a wait script": the gate's messages contain the same translations."""
 
-from __future__ import annotations
-
 import ast
 import re
 import shlex

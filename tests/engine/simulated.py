@@ -13,8 +13,6 @@ second one after 5 s. `sim.watched["a"]` lists the times at which a watch starte
 the threads and the servers are simulated.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Tests for the gate in simulated time: when it probes, opens and gives up, and why."""
 
-from __future__ import annotations
-
 import random
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Tests for the moment at which the gate gives advice. The clock is simulated."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.core.causes import Cause

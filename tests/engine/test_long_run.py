@@ -1,7 +1,5 @@
 """A gate may wait for months. Its memory and its open descriptors must not grow."""
 
-from __future__ import annotations
-
 import gc
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 So other schemes slow down at its greeting.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """With `#on-timeout=start`, the gate waits for a while, and then opens without a target."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

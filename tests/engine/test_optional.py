@@ -1,7 +1,5 @@
 """Tests for optional targets: the gate reports them, but does not wait for them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for a prober with a fixed pause between attempts, which the monitor uses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, cast
 

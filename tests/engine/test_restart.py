@@ -1,7 +1,5 @@
 """A gate exits, so that the kubelet restarts it with the password of a corrected Secret."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

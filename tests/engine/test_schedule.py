@@ -4,8 +4,6 @@ The delays determine how late a gate notices a ready target, how often it probes
 gates probe at the same moment.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 The clock, the threads and the DNS server are simulated.
 """
 
-from __future__ import annotations
-
 import random
 from itertools import pairwise
 from typing import cast

@@ -1,7 +1,5 @@
 """Tests for watched targets. A watch reports each change, so the gate does not probe the target."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 

@@ -4,8 +4,6 @@ The tests use real threads. They only simulate the error that occurs when the ke
 another thread.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

@@ -8,8 +8,6 @@ The names and ports in the examples exist there, so the tests run the examples w
 Each program started with `run` is a pod of its own.
 """
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import shlex

@@ -1,7 +1,5 @@
 """The code in the monitor's guide comes from `examples/python`."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 import time

@@ -1,7 +1,5 @@
 """Tests for the gate's JSON parser. We compare its results with those of the standard library."""
 
-from __future__ import annotations
-
 import json as stdlib
 
 import pytest

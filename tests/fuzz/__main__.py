@@ -8,8 +8,6 @@ ones. It keeps them in `build/fuzz`, where the next run continues. Each input th
 goes to `tests/fuzz/found`, and `test_inputs.py` runs it from then on.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import importlib

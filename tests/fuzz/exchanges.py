@@ -1,8 +1,6 @@
 """What servers send, besides the recorded exchanges: other exchanges, and the errors of each
 protocol."""
 
-from __future__ import annotations
-
 import json
 
 import hpack

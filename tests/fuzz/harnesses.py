@@ -4,8 +4,6 @@ An input is a file in `found/NAME`, or what the fuzzer makes of the seeds. A har
 exception if the code does, unless the code promises that exception.
 """
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import functools
@@ -164,7 +162,7 @@ def _json(raw: bytes) -> None:
     try:
         rule = JsonRule(path.decode("utf-8", "replace"))
         value = shown(rule.look(json.parse(text)))
-    except (UsageError, ValueError, LookupError):
+    except UsageError, ValueError, LookupError:
         return
     assert value.encode().decode() == value
 

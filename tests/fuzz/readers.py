@@ -1,7 +1,5 @@
 """Run the readers of repositories, settings, annotations and migrations on any input."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import json

@@ -3,8 +3,6 @@
 `make fuzz` looks for more inputs that break the code. These tests need no fuzzer.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -4,8 +4,6 @@ have bytes.
 The gate must stay within its memory limit, even with several such targets.
 """
 
-from __future__ import annotations
-
 import itertools
 import string
 import tracemalloc

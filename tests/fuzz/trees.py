@@ -1,7 +1,5 @@
 """Inputs that consist of several files. As in the output of `tail`, each follows `==> NAME <==`."""
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import re

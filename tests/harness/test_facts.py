@@ -1,7 +1,5 @@
 """Tests of the facts that the shared tests derive for each scheme."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.facts import protocol_of

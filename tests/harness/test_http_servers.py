@@ -3,8 +3,6 @@
 The client comes from Python's standard library.
 """
 
-from __future__ import annotations
-
 import gzip
 import http.client
 import socket

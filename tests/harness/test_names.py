@@ -1,7 +1,5 @@
 """Tests for the scripted DNS server, `ScriptedDNS`. The client is dnspython."""
 
-from __future__ import annotations
-
 import socket
 import time
 from dataclasses import replace

@@ -1,8 +1,6 @@
 """Tests for the real DNS servers: they start, change their records, and deny names in their own
 ways."""
 
-from __future__ import annotations
-
 import time
 
 import dns.exception

@@ -1,8 +1,6 @@
 """Tests for private networks: a client in such a network experiences exactly the faults that a test
 sets."""
 
-from __future__ import annotations
-
 import errno
 import os
 import signal

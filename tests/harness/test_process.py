@@ -3,8 +3,6 @@
 No program outlives its test.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

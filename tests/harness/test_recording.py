@@ -1,7 +1,5 @@
 """Tests of the recordings that the shared tests replay, and of the command that makes them."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 import sys

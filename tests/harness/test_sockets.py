@@ -1,7 +1,5 @@
 """Tests for the scripted servers: each one behaves as its name says."""
 
-from __future__ import annotations
-
 import socket
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Fixtures for the tests of the image, which `make image` builds."""
 
-from __future__ import annotations
-
 import os
 import platform
 from pathlib import Path

@@ -11,8 +11,6 @@ the image's user, unless you choose another user. `root` is a folder with the un
 runc.
 """
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import io

@@ -1,7 +1,5 @@
 """Tests of the image's contents, and of the origin of each file."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """`precheck monitor` in the image, with the limits of a pod."""
 
-from __future__ import annotations
-
 import re
 import time
 import urllib.error

@@ -1,7 +1,5 @@
 """The wheel installs the kubectl plugin."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

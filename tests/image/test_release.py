@@ -1,7 +1,5 @@
 """The release: the dry run, the checks, and the CI workflows."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

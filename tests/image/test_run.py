@@ -1,7 +1,5 @@
 """Tests that run the image with runc, with the same files, limits and signals as in a pod."""
 
-from __future__ import annotations
-
 import ast
 import re
 import signal

@@ -1,7 +1,5 @@
 """The image checks real services with their own protocols. 48 MiB of memory is enough."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Iterator
 from pathlib import Path

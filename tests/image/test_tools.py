@@ -1,7 +1,5 @@
 """containerd, podman and a registry can load the image's archive."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import subprocess

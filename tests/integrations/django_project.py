@@ -1,7 +1,5 @@
 """A Django project from `startproject`, with our three lines and a view that runs any query."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The GitHub Action: actionlint accepts it, and its steps work."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """A new Django project, without any server."""
 
-from __future__ import annotations
-
 import signal
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The targets for a Django project's settings."""
 
-from __future__ import annotations
-
 import os
 import ssl
 import sys

@@ -1,7 +1,5 @@
 """The span processor, with spans that the tests create. `real/` uses real instrumentations."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 

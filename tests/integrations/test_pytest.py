@@ -1,7 +1,5 @@
 """The pytest plugin, in real runs of pytest."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A monitor with a span processor."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from opentelemetry.sdk.resources import Resource

@@ -1,7 +1,5 @@
 """The replies with which a scripted API server lists its kinds."""
 
-from __future__ import annotations
-
 from tests.kubernetes.scripted import Reply, ok
 
 

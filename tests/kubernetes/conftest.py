@@ -3,8 +3,6 @@
 The fixture `outside` checks that text from outside enters messages only through `printable`.
 """
 
-from __future__ import annotations
-
 from harness.outside import outside
 from tests.kubernetes.scripted import _fresh, api, config, tls_api
 

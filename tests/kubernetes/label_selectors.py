@@ -1,7 +1,5 @@
 """Valid and invalid label selectors."""
 
-from __future__ import annotations
-
 SELECTORS = (
     *(
         "app",

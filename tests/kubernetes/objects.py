@@ -1,7 +1,5 @@
 """A ready object of each kind, and a function that changes its fields."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Fake API servers and credential plugins, and kubeconfig files that refer to them."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import queue

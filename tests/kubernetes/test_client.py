@@ -1,7 +1,5 @@
 """The client for the API server: logins, broken replies and limits."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A custom resource is ready only if its status says so, and nothing in it contradicts that."""
 
-from __future__ import annotations
-
 import queue
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Custom kinds. The client queries the API server for their group, version and names."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

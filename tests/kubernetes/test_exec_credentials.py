@@ -3,8 +3,6 @@
 All targets share one run, and no process remains.
 """
 
-from __future__ import annotations
-
 import base64
 import datetime
 import json

@@ -1,7 +1,5 @@
 """The kinds that the client knows without a query, such as `pod`."""
 
-from __future__ import annotations
-
 from service_precheck.kubernetes.kinds import Kind, built_in, names
 
 

@@ -1,7 +1,5 @@
 """kubeconfig files: contexts, certificates, tokens, and errors in each field."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import json

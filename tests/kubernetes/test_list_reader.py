@@ -1,8 +1,6 @@
 """Tests for reading a list one object at a time. We compare the results with those of the standard
 library."""
 
-from __future__ import annotations
-
 import json as stdlib
 import tracemalloc
 from collections.abc import Iterator

@@ -1,8 +1,6 @@
 """How the client finds the API server: with a kubeconfig file, or with the pod's service
 account."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The rules that decide when an object of each kind is ready."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 

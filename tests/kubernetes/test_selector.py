@@ -1,7 +1,5 @@
 """Label selectors. `tests/cluster/test_kube.py` also sends these selectors to a real API server."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.kubernetes.selector import check_selector

@@ -3,8 +3,6 @@
 TEST_SERVERS lists the URLs of running servers, each with a password. The first is PostgreSQL.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

@@ -1,7 +1,5 @@
 """`python -m tests.laptop.under_wine [ARG...]`: run this folder's tests with Python for Windows."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

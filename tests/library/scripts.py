@@ -1,7 +1,5 @@
 """Run a script that uses the library."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

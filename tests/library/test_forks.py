@@ -1,7 +1,5 @@
 """An application may fork at any moment of a probe, for example with `multiprocessing`."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for the library: what it returns, what it raises, and that it leaves no threads behind."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import copy

@@ -1,7 +1,5 @@
 """Commands in an application that reaps all of its child processes, as gunicorn's master does."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 from pathlib import Path

@@ -3,8 +3,6 @@
 SQLite holds the tables, and runs the gate's own queries.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Collection
 from contextlib import closing

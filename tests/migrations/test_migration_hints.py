@@ -1,7 +1,5 @@
 """A user who follows a hint about migrations gets a target that the gate accepts."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import product

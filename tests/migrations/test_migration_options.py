@@ -1,7 +1,5 @@
 """The options for the schema, and the migrations that the gate finds in an application's folder."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Keeps the monitors of different tests apart."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

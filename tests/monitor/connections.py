@@ -1,7 +1,5 @@
 """Run the monitor's server, and talk to it over a socket."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import threading

@@ -1,7 +1,5 @@
 """A sample of results, and ways to get the endpoints' replies without a socket."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Callable

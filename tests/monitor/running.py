@@ -4,8 +4,6 @@ with Running("127.0.0.1:6379") as running:
     running.wait_for(Condition.UP)
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

@@ -14,8 +14,6 @@ The story of a replica has one character for every 15 seconds:
 | a space   | does not happen, because the pod does not exist          |
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections import defaultdict

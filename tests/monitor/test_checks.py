@@ -1,7 +1,5 @@
 """Tests for the application's own checks."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import json

@@ -1,7 +1,5 @@
 """The monitor needs little memory and few threads, and rarely wakes up."""
 
-from __future__ import annotations
-
 import os
 import re
 import time

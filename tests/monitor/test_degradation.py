@@ -1,7 +1,5 @@
 """Calls and probes together decide the condition. These tests run in simulated time."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 import random

@@ -1,8 +1,6 @@
 """The monitor's endpoints: what they contain, and that they answer whatever happens to the
 dependencies."""
 
-from __future__ import annotations
-
 import json
 import socket
 import sys

@@ -1,7 +1,5 @@
 """A forked child is passive until it starts the monitor, or makes a call."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

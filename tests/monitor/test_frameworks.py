@@ -1,7 +1,5 @@
 """`Monitor.wrap` and `Monitor.serve` in the applications of real frameworks, and in their tests."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

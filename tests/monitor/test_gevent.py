@@ -1,7 +1,5 @@
 """The monitor in applications with gevent, which replaces threads by greenlets."""
 
-from __future__ import annotations
-
 import sys
 from urllib.request import urlopen
 

@@ -1,7 +1,5 @@
 """The interface of `Monitor`: errors in its arguments, and its types."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

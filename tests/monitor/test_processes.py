@@ -1,7 +1,5 @@
 """Several processes in a pod, forks and restarts."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import re

@@ -1,7 +1,5 @@
 """The alerts and the dashboard in `examples/monitoring`, checked by Prometheus's own tools."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import re

@@ -1,7 +1,5 @@
 """The application's own requests: what counts, and when too many fail."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import json

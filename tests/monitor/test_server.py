@@ -1,8 +1,6 @@
 """The monitor's HTTP server answers every client at once, whatever the others do. h11 reads each
 reply."""
 
-from __future__ import annotations
-
 import contextlib
 import resource
 import socket

@@ -1,7 +1,5 @@
 """A lack of descriptors, memory or processes makes a dependency unknown, whatever its scheme is."""
 
-from __future__ import annotations
-
 import errno
 import socket
 from collections.abc import Callable

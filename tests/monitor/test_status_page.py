@@ -1,8 +1,6 @@
 """The first sentence of the page for people says what is wrong, since when, and whether the replica
 serves."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The shared folder: who shares it, how long it lives, and what hostile or damaged files do."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """`track`, `listen` and the severity, as an application uses them."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import json

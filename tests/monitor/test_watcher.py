@@ -1,7 +1,5 @@
 """Tests for the watcher: when it probes, and what the verdicts mean. Most run in simulated time."""
 
-from __future__ import annotations
-
 import gc
 import itertools
 import socket

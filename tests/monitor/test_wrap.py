@@ -1,7 +1,5 @@
 """`Monitor.wrap`: the endpoints `/livez` and `/readyz` on the application's own port."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import Any

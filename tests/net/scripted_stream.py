@@ -1,7 +1,5 @@
 """Read an HTTP response from scripted bytes."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Addresses, which may come from a server and contain anything."""
 
-from __future__ import annotations
-
 from socket import AF_INET, AF_INET6
 
 import pytest

@@ -1,8 +1,6 @@
 """Tests for reading and writing HTTP/1.1, with h11 on the other side, and for the URLs to which
 redirects lead."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Sequence
 from email.utils import formatdate

@@ -1,7 +1,5 @@
 """Tests for HTTP/2. The server is h2, or a script that sends frames which h2 would never send."""
 
-from __future__ import annotations
-
 import logging
 import traceback
 

@@ -1,7 +1,5 @@
 """Tests in a pod whose connections go through a real proxy, as in Istio and Linkerd."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

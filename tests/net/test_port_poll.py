@@ -1,7 +1,5 @@
 """While a port is closed, the gate polls between its attempts. No server gets more work."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor

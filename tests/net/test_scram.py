@@ -3,8 +3,6 @@
 The protocols' own tests log in to real servers.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator
 from unittest import mock

@@ -1,7 +1,5 @@
 """Tests for `Stream`, a connection with a single deadline, against servers that misbehave."""
 
-from __future__ import annotations
-
 import os
 import resource
 import select

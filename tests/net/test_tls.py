@@ -1,7 +1,5 @@
 """TLS contexts, which the connections of a gate share."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import ssl

@@ -3,8 +3,6 @@
 The operator has kinds and webhooks for the whole cluster, so the suite `cluster` cannot share it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -4,8 +4,6 @@ A story ends only when all pods are Ready, so a gate that stays closed fails its
 Deployment without a gate shows that Miniflux does restart without its database.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

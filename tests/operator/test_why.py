@@ -3,8 +3,6 @@
 With `PRECHECK_SNAPSHOTS=write`, the tests also renew the snapshots that `make test` uses.
 """
 
-from __future__ import annotations
-
 import json
 import time
 

@@ -1,7 +1,5 @@
 """The guide to Argo CD, and `why`, under a real Argo CD. The guide gets other images and URLs."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Install the files in `deploy` on Kubernetes 1.36, as the documentation shows."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Watch the process of a gate from outside."""
 
-from __future__ import annotations
-
 import re
 
 from harness.process import GATE, Gate, run

@@ -1,8 +1,6 @@
 """Tests for the gate's command line: exit statuses, options, environment variables, and all ways to
 list targets."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

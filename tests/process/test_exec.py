@@ -4,8 +4,6 @@ behind.
 Each test compares the command's environment after the gate with its environment without the gate.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,8 +1,6 @@
 """The gate reacts to signals, to its timeout and to all other targets while a file system
 hangs."""
 
-from __future__ import annotations
-
 import signal
 import time
 from pathlib import Path

@@ -1,8 +1,6 @@
 """The gate's verdicts stay right with little memory or CPU time, and with few threads, descriptors
 or permissions."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """48 MiB of memory are enough for the gate, even if certificates and replies are large."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The output of the commands and the library for a target with `#on-timeout=start`."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -7,8 +7,6 @@ be busy. That is less than the 20 s for which a C library waits for a silent DNS
 measures the exact delay.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import signal

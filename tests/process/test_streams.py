@@ -3,8 +3,6 @@
 Such a problem never changes the exit status, and never delays the gate.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time

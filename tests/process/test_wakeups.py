@@ -3,8 +3,6 @@
 The kernel counts how often each thread has slept (`voluntary_ctxt_switches` in proc_pid_status(5)).
 """
 
-from __future__ import annotations
-
 import ctypes
 import signal
 import time

@@ -1,7 +1,5 @@
 """Ask whether a negated target is ready."""
 
-from __future__ import annotations
-
 from service_precheck.engine.state import ExitStatus
 from service_precheck.library import check
 

@@ -1,7 +1,5 @@
 """Targets that run commands, and ways to watch their processes."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable

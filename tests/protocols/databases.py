@@ -3,8 +3,6 @@
 Both must get the same result.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os
@@ -76,7 +74,7 @@ def _query_works(url: str) -> bool:
             engine = sqlalchemy.create_engine(url, poolclass=sqlalchemy.NullPool)
             with engine.connect() as connection:
                 connection.execute(sqlalchemy.text("SELECT 1"))
-    except (sqlalchemy.exc.DBAPIError, OSError):
+    except sqlalchemy.exc.DBAPIError, OSError:
         return False
     return True
 

@@ -1,7 +1,5 @@
 """The targets on the page about other services."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -4,8 +4,6 @@ A server that still answers is not gone, whatever it answers. `real/test_absence
 with real databases.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of `dns:` targets and bare names, with every option and the text of every verdict."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of `exec:` targets with real programs that succeed, fail, crash or hang."""
 
-from __future__ import annotations
-
 import os
 import resource
 import signal

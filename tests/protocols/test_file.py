@@ -1,7 +1,5 @@
 """Tests of `file:` targets with every option and every kind of file."""
 
-from __future__ import annotations
-
 import os
 import socket
 import tempfile

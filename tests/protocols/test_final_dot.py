@@ -1,7 +1,5 @@
 """A host with a final dot, with every scheme that has a host. The dot turns off the search list."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

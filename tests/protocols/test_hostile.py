@@ -5,8 +5,6 @@ use much memory. Many tests replay a recording of a real server, with changes. S
 `https` have no recording, so they run only the other tests. New schemes are included automatically.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import time

@@ -1,8 +1,6 @@
 """Hosts that a server lists, and not the operator: a sentinel's primary, brokers, members of a
 set."""
 
-from __future__ import annotations
-
 import gc
 import json
 import tracemalloc

@@ -3,8 +3,6 @@
 They cover every way in which a port can fail.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import time

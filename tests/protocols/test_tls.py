@@ -1,7 +1,5 @@
 """Tests of `tls:` targets, with servers that have every kind of certificate."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import ssl

@@ -1,8 +1,6 @@
 """Tests of `unix:` targets, with sockets that accept, refuse or close connections, and with other
 files."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Read what a report has written."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -3,8 +3,6 @@
 With these, tests of the reports need no real gate.
 """
 
-from __future__ import annotations
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import GateSettings, State

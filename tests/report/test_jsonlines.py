@@ -1,7 +1,5 @@
 """Tests for the JSON output: each line is complete, and matches the documented schema."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

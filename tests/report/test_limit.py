@@ -1,7 +1,5 @@
 """The reports say when the gate starts the application anyway."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.core.causes import Cause

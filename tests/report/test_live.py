@@ -1,8 +1,6 @@
 """Tests for the live table on real terminals. The gate redraws it in place, and always restores the
 terminal."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

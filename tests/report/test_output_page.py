@@ -1,7 +1,5 @@
 """The documentation's page about output matches the schema of the JSON events."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

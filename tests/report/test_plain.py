@@ -1,7 +1,5 @@
 """Tests for the plain output. A log must make sense to somebody who has never seen this tool."""
 
-from __future__ import annotations
-
 import re
 import signal
 from collections.abc import Callable

@@ -1,8 +1,6 @@
 """Tests for the layout of the live table, without a terminal. They cover any states, widths and
 heights."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -3,8 +3,6 @@
 A report never waits for a reader, and never writes half a line.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import subprocess

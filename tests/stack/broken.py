@@ -1,7 +1,5 @@
 """The broken stacks in `stacks/`, and a check of an answer against their `expected.txt`."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from pathlib import Path

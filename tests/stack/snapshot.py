@@ -4,8 +4,6 @@
 cannot, such as a node that is lost.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from dataclasses import dataclass, field

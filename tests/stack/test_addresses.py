@@ -1,7 +1,5 @@
 """The addresses in a workload's own settings, and in Secrets."""
 
-from __future__ import annotations
-
 import base64
 import json
 import subprocess

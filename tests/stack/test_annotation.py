@@ -3,8 +3,6 @@
 tests/cluster/test_policy.py shows that the API server adds the gate that these commands expect.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`precheck graph` shows who needs whom, and in which order a stack can start."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

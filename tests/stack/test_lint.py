@@ -1,7 +1,5 @@
 """`precheck lint` finds errors about waiting in manifests, and stays quiet about healthy ones."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

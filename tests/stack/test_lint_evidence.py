@@ -1,7 +1,5 @@
 """The rules of lint apply to each kind of evidence. Only certain evidence causes an error."""
 
-from __future__ import annotations
-
 import cProfile
 
 import pytest

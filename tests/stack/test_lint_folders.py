@@ -1,7 +1,5 @@
 """`precheck lint` reports a folder that a gate needs, but that none of its mounts can supply."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import Json, annotated, graph_of, workload

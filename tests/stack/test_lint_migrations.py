@@ -1,7 +1,5 @@
 """`precheck lint` reports a wait for a migration whose Job runs only after the waiting pod."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import Json, annotated, graph_of, service, shell, with_pod, workload

@@ -1,7 +1,5 @@
 """`lint` knows that a wait with `#on-timeout=start` ends."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import Json, graph_of, service, workload

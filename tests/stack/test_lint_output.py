@@ -1,7 +1,5 @@
 """The reports of lint: several stacks, JSON, SARIF and the hook for pre-commit."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

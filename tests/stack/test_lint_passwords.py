@@ -1,7 +1,5 @@
 """`precheck lint` warns if the command line of a gate would contain a password."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import Json, applied, graph_of, release, with_pod, workload

@@ -1,7 +1,5 @@
 """Argo's Rollouts in `lint` and `graph`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

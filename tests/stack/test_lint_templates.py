@@ -1,7 +1,5 @@
 """For Helm's output, lint names each object's template, and never shows a false file or line."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

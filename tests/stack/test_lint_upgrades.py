@@ -1,7 +1,5 @@
 """`precheck lint` warns about waits that are unsafe in upgrades, and shows safe targets."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """`why` and `lint` read the results that gates leave in the statuses of pods."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What kind of server an edge leads to."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import graph_of, shell, with_pod, workload

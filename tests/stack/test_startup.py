@@ -1,7 +1,5 @@
 """Deadlocks through Flux's order and the annotation, and the cost of a large stack."""
 
-from __future__ import annotations
-
 import cProfile
 from pathlib import Path
 

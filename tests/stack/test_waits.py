@@ -1,7 +1,5 @@
 """What containers wait for: gates wherever they run, and the loops of other people."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import Json, graph_of, headless, service, shell, three, with_pod, workload

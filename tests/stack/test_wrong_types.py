@@ -1,7 +1,5 @@
 """No command crashes on a field of the wrong type."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import suppress

@@ -3,8 +3,6 @@
 A folder replaces the image here. The suite `cluster` uses real images, and other users.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Messages about invalid targets. They give the place and the expected form, but no secret."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.core.errors import UsageError

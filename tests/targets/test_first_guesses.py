@@ -1,7 +1,5 @@
 """First guesses: the gate does what people mean, or its message shows what to write."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

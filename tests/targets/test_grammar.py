@@ -3,8 +3,6 @@
 Each valid target can be read and written, and a message about a wrong one contains no secrets.
 """
 
-from __future__ import annotations
-
 import string
 from collections.abc import Callable
 from typing import Any

@@ -1,8 +1,6 @@
 """Tests for targets with several hosts: how an attempt divides its time between the hosts, and how
 their verdicts become one."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.attempts import Ask

@@ -1,7 +1,5 @@
 """Tests for the rules that compare one value in a JSON document."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -3,8 +3,6 @@
 A valid value can be read and written, and a message about a wrong one contains a correction.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """A wildcard in a LIKE pattern must not pass as a percent-escape."""
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for the options for TLS and logins, which many schemes share."""
 
-from __future__ import annotations
-
 import contextlib
 
 import pytest

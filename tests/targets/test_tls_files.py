@@ -1,8 +1,6 @@
 """Tests for the TLS files that a target names. Every scheme with TLS checks these files before it
 connects."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The log names the parameters of a URL that the gate does not know."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.core.errors import UsageError

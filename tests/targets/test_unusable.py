@@ -1,7 +1,5 @@
 """`#on-timeout=start` skips the value of a variable, but no error in the target's own text."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.core.errors import UsageError

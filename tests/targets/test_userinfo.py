@@ -1,7 +1,5 @@
 """Where the credentials in a URL end. If that is in doubt, the URL is an error."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 

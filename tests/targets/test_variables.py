@@ -1,7 +1,5 @@
 """`env(NAME)` in targets: the gate itself replaces it with the value of an environment variable."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st

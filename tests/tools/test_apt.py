@@ -1,7 +1,5 @@
 """The tools find Debian's mirror in both of apt's formats."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

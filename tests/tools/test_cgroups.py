@@ -1,7 +1,5 @@
 """`tools/cgroups.py`, with the version of control groups that this machine has."""
 
-from __future__ import annotations
-
 import os
 import sys
 

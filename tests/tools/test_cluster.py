@@ -1,7 +1,5 @@
 """`tools/cluster` without a cluster."""
 
-from __future__ import annotations
-
 import subprocess
 from typing import TYPE_CHECKING
 

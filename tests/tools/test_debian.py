@@ -1,7 +1,5 @@
 """The installation of packages from Debian."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from threading import Event, Thread
 

@@ -1,7 +1,5 @@
 """`make names` gives a copy of the project an owner."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

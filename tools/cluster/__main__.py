@@ -1,7 +1,5 @@
 """`python -m tools.cluster up|down`: start or stop a cluster that you can use with kubectl."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shlex
@@ -62,7 +60,7 @@ def pid() -> int:
     try:
         number = int((STATE / "pid").read_text())
         words = Path(f"/proc/{number}/cmdline").read_bytes().split(b"\0")
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return 0
     return number if words[0] == b"unshare" and b"tools.cluster.inside" in words else 0
 

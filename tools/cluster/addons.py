@@ -1,7 +1,5 @@
 """CoreDNS for the cluster, configured as kubeadm configures it."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -4,8 +4,6 @@ It adds the packages in `requirements/airflow.txt` to a Debian with Python, Post
 The tests do not use it, so only `make bench SUITE=cluster` builds it.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import subprocess

@@ -4,8 +4,6 @@ Argo CD's CLI contains its servers. It does not contain the definitions of its c
 these have no schema here.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """The images and the manifest of CloudNativePG, and the image of Miniflux, its client."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The programs of the cluster: their command lines and configuration."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from typing import TYPE_CHECKING

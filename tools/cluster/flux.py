@@ -5,8 +5,6 @@ source-controller writes that status, but it cannot be built from its Go module.
 the status, and serves the archive from this machine.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -5,8 +5,6 @@ The repository does not have Hadoop's scripts. So our own `hdfs` script supports
 variables that the examples use.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import tarfile

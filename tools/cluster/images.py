@@ -1,7 +1,5 @@
 """Images for the cluster, built on this machine. The cluster needs no public registry."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import io

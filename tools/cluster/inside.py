@@ -5,8 +5,6 @@ It starts the cluster's programs and reports the status.
 `python -m tools.cluster up` starts this with `unshare`. Do not run it directly.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import ssl

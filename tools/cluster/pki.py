@@ -1,7 +1,5 @@
 """Create the certificates and kubeconfig files of a cluster."""
 
-from __future__ import annotations
-
 import datetime
 import ipaddress
 import json

@@ -4,8 +4,6 @@ In the tests, it replaces the public images that the examples name. The examples
 with their own scripts, so the same manifests work with this image and with the public ones.
 """
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The test cluster's paths and addresses."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from pathlib import Path

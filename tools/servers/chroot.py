@@ -1,7 +1,5 @@
 """Install programs from other releases of Debian into separate root folders."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

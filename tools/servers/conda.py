@@ -1,7 +1,5 @@
 """Install servers from conda-forge into `cache()`, unless that version is already there."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import tempfile

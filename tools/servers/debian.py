@@ -1,7 +1,5 @@
 """Install packages from Debian without starting their services. This needs root on Debian."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import shutil

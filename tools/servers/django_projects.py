@@ -1,7 +1,5 @@
 """Install `requirements/django-projects.txt` into `cache()`, unless it is already there."""
 
-from __future__ import annotations
-
 import hashlib
 import subprocess
 import sys

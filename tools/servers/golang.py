@@ -1,7 +1,5 @@
 """Build servers from their Go modules into `cache()/bin`, unless that version is already there."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Download Keycloak, build it, and create its database, so that tests can start it quickly."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Download servers from Maven's repository into `cache()`, unless that version is already there."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -5,8 +5,6 @@ After you change `package.json`, run this command in its folder:
     npm install --package-lock-only --omit-lockfile-registry-resolved
 """
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The folder that contains the downloaded servers and programs."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

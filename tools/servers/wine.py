@@ -1,7 +1,5 @@
 """Install Debian's Wine, and conda-forge's Python for Windows with the packages for the tests."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Release the migrations example with Helm or with Flux, as its guide describes."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 from collections.abc import Callable

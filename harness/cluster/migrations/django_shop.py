@@ -4,8 +4,6 @@ Its first app has a label that differs from the name of its folder. The last ver
 app. The shop also crashes if `migrate --check` fails, so Django itself judges each start.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from harness.cluster.helpers import Cluster, exclusively

@@ -7,8 +7,6 @@ The tests and the benchmark share this story. The application itself shows both 
 - A pod is *blocked* if it does not start, although the pod that it replaces ran the same queries.
 """
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections.abc import Iterator

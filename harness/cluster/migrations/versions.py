@@ -3,8 +3,6 @@
 Version 1 is the example itself. Each later version adds a migration, and a query that needs it.
 """
 
-from __future__ import annotations
-
 import stat
 from pathlib import Path
 from typing import NamedTuple

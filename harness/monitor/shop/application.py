@@ -1,7 +1,5 @@
 """A Django application for gunicorn. Each order calls PostgreSQL, Redis and an HTTP service."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from urllib.request import urlopen

@@ -1,7 +1,5 @@
 """Ten outages of the shop. `make bench SUITE=outages` uses the same faults of the servers."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import time

@@ -1,7 +1,5 @@
 """`Shop(stack)`: the application with its servers and its users. All times are `monotonic()`."""
 
-from __future__ import annotations
-
 import json
 import random
 import sys
@@ -12,7 +10,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack
 from http.client import HTTPException
 from pathlib import Path
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from harness.http_servers import ScriptedHTTP, respond
 from harness.monitor.replicas import Replica
@@ -21,8 +19,6 @@ from harness.process import SOURCE
 from harness.protocols.postgresql.server import PostgreSQL
 from harness.protocols.redis.server import Redis
 from service_precheck import CallLimits
-
-Value = TypeVar("Value")
 
 ROOT = Path(__file__).resolve().parents[3]
 PASSWORD = "kettle-of-fish"
@@ -43,7 +39,7 @@ class Report(NamedTuple):
     messages: dict[str, str]
 
 
-class Series(Generic[Value]):
+class Series[Value]:
     """Calls a function at a fixed rate, in up to `threads` threads, until the stack closes."""
 
     def __init__(
@@ -129,7 +125,7 @@ class Shop(Servers):
         began = time.monotonic()
         try:
             status, _ = self.replica.ask(f"/order/{quantity}{query}", self.port)
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return False
         return status == expected and time.monotonic() - began <= SLOW_SECONDS
 

@@ -11,8 +11,6 @@ With an authority, the broker also serves TLS at `tls_port`, and accepts client 
 logins (mechanism EXTERNAL).
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

@@ -9,8 +9,6 @@
 A node serves clients at `place`. The second node of a cluster uses the same ports on 127.0.0.2.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import shutil

@@ -9,8 +9,6 @@ it, and `launch()` does not wait. Settings such as `"node.name=two"` override th
 `awaited=False`, the `with` block does not wait for the start.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import http.client
@@ -146,7 +144,7 @@ class Node:
         """Return the status of the cluster, or an empty text if the node does not reply."""
         try:
             status, reply = self.request("GET", "/_cluster/health")
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return ""
         return str(reply["status"]) if status == 200 else ""
 

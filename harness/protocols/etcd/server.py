@@ -8,8 +8,6 @@
 `demand=authority`, they also need a certificate that this authority has issued.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import subprocess

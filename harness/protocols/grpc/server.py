@@ -10,8 +10,6 @@
 permissions.
 """
 
-from __future__ import annotations
-
 import sys
 from concurrent import futures
 from typing import TYPE_CHECKING, Any, Self

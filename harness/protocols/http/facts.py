@@ -1,7 +1,5 @@
 """Facts about HTTP, used by the tests that run for every protocol."""
 
-from __future__ import annotations
-
 from harness.facts import Facts
 
 FACTS = Facts(user_alone=True, uses_path=True)

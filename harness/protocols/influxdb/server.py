@@ -6,8 +6,6 @@
 With `certificate=`, clients must use TLS. With `logins=True`, they must log in.
 """
 
-from __future__ import annotations
-
 import shutil
 import ssl
 import tempfile

@@ -7,8 +7,6 @@ The driver runs in its own process, because it leaves threads and sockets behind
 connect.
 """
 
-from __future__ import annotations
-
 import contextlib
 import multiprocessing
 import warnings

@@ -11,8 +11,6 @@ advertised address, set `advertised["IN", 2] = "nowhere.invalid:1"` before the s
 killed, the cluster notices it after three seconds.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import signal

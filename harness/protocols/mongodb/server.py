@@ -12,8 +12,6 @@ from MongoDB's reference and source code. The member accepts the reads and write
 allows. `replies` can replace the reply to any command.
 """
 
-from __future__ import annotations
-
 import contextlib
 import datetime
 import signal

@@ -1,7 +1,5 @@
 """Facts about MySQL and MariaDB, used by the tests that run for every protocol."""
 
-from __future__ import annotations
-
 from harness.facts import Facts, MutatedReply
 
 _READ_ONLY = MutatedReply(b"\x09read_only\x03OFF", b"\x09read_only\x03YES", "read-only")

@@ -9,8 +9,6 @@ a login; `launch()` does not wait. The options are those of mariadbd, and a late
 earlier one. Root has no password unless a test sets one.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

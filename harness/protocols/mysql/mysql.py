@@ -4,8 +4,6 @@
 test process does it only once, and copies the result for each server.
 """
 
-from __future__ import annotations
-
 import atexit
 import getpass
 import os

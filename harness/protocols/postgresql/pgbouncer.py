@@ -5,8 +5,6 @@ Each database has its own server, either a `PostgreSQL` or a port of 127.0.0.1. 
 clients even if the database's server is down.
 """
 
-from __future__ import annotations
-
 import shutil
 import socket
 import tempfile

@@ -8,8 +8,6 @@
 cut, and `start` starts it again. The server runs as `nobody` if the tests run as root.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

@@ -14,8 +14,6 @@
 | `cluster(count)`            | nodes that know each other and have no slots yet                  |
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import signal

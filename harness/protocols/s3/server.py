@@ -8,8 +8,6 @@
 write to the bucket `uploads`.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import re
@@ -71,7 +69,7 @@ class Store(Daemon):
         """Return True if a client can write an object to the bucket `uploads`."""
         try:
             self.client().put_object("uploads", "reports/today.csv", io.BytesIO(b"1"), 1)
-        except (S3Error, urllib3.exceptions.HTTPError):
+        except S3Error, urllib3.exceptions.HTTPError:
             return False
         return True
 
@@ -81,7 +79,7 @@ class Store(Daemon):
         def make() -> bool:
             try:
                 self.client().make_bucket("uploads")
-            except (S3Error, urllib3.exceptions.HTTPError):
+            except S3Error, urllib3.exceptions.HTTPError:
                 return False
             return True
 

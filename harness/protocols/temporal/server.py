@@ -4,8 +4,6 @@ with Temporal() as server:
     server.cli("operator", "namespace", "create", "-n", "shop")     # Temporal's own client
 """
 
-from __future__ import annotations
-
 import subprocess
 from typing import Self
 

@@ -1,7 +1,5 @@
 """Facts about ZooKeeper, used by the tests that run for every protocol."""
 
-from __future__ import annotations
-
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(

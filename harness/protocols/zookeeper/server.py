@@ -15,8 +15,6 @@ starts the release from Maven's repository. `server.word("srvr")` returns the re
 command. `server.mode()` returns the server's mode.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import socket

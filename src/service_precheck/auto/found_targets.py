@@ -140,7 +140,7 @@ def _without_password(guess: Guess, mentions: Mentions) -> Node:
     setting, values = guess.settings[0], mentions.index.settings.values
     try:
         server = mentions.server_in(key_named(setting))
-    except (Skip, UsageError):
+    except Skip, UsageError:
         no_login = warnings.unreadable(setting, values[setting])
         return login_targets.without_login(guess.addresses, no_login)
     return login_targets.without_password(server._replace(addresses=guess.addresses), values)

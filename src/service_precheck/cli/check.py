@@ -1,7 +1,5 @@
 """`precheck check`: probe each target once, and print all results."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

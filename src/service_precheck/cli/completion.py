@@ -3,8 +3,6 @@
 The script is that of argcomplete. For each Tab, it runs `precheck`, which calls `complete`.
 """
 
-from __future__ import annotations
-
 import argparse
 import glob
 import os

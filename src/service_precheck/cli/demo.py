@@ -1,7 +1,5 @@
 """`precheck demo`: show a real gate, in a child process, that waits for a scripted database."""
 
-from __future__ import annotations
-
 import re
 import signal
 import subprocess

@@ -5,8 +5,6 @@ The subcommand `wait` is the gate, too. Each other subcommand is a module next t
 UsageError.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import redirect_stdout
 

@@ -1,7 +1,5 @@
 """`precheck explain`: show what a target means, without sending anything."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """`service-precheck`: wait for targets, and then exit or run a command."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from typing import Any, NoReturn

@@ -1,7 +1,5 @@
 """`precheck graph`: show the dependencies of the workloads, and their start order."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from service_precheck.core.errors import invalid

@@ -1,7 +1,5 @@
 """Run the command that follows `--` in place of the gate."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

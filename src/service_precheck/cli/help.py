@@ -1,7 +1,5 @@
 """`precheck help [WORD...]`: explain a subcommand, a scheme, a cause or an option."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

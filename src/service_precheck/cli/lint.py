@@ -1,7 +1,5 @@
 """`precheck lint`: find problems with waiting in manifests."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

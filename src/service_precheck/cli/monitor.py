@@ -1,7 +1,5 @@
 """`precheck monitor`: watch targets beside an application, and answer the probes of Kubernetes."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -1,7 +1,5 @@
 """The entry point of `precheck` and `kubectl precheck`."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

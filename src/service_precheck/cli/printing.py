@@ -1,7 +1,5 @@
 """Print the results and errors of subcommands. Unlike the gate, they wait for a slow reader."""
 
-from __future__ import annotations
-
 import io
 import os
 import sys

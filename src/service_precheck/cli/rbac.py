@@ -5,8 +5,6 @@ its binding. For a kind that is not part of Kubernetes, this command requests th
 from the API server. Any logged-in user may do this.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Mapping

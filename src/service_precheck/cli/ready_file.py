@@ -5,8 +5,6 @@ the next `docker compose up` would start the application early. It watches only 
 may drop a database. Names would not do: in a restart, Docker drops one for mere milliseconds.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import socket

@@ -1,7 +1,5 @@
 """The input that `lint` and `graph` share: its options, and the notes about it."""
 
-from __future__ import annotations
-
 import gc
 import os
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """The entry point of `service-precheck`."""
 
-from __future__ import annotations
-
 import gc
 import os
 import sys

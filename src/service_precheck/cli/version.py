@@ -1,7 +1,5 @@
 """`precheck version`: print the version."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from service_precheck.core.errors import invalid

@@ -1,7 +1,5 @@
 """`precheck why`: explain why the workloads in a cluster are not ready."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Mapping, Sequence

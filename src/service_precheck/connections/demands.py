@@ -94,7 +94,7 @@ class Demands(NamedTuple):
     is_inherited: bool = False
     inherits_sslcert: bool = False
 
-    def meets(self, other: "Demands") -> bool:
+    def meets(self, other: Demands) -> bool:
         """Return True if these demands protect a password at least as well as the other ones."""
         # Without a CA file, the check of the chain includes the name.
         own_tls, other_tls = (
@@ -112,7 +112,7 @@ class Demands(NamedTuple):
             and (not other.login_methods or own_methods.issubset(other.login_methods))
         )
 
-    def with_more(self, more: "Demands") -> "Demands":
+    def with_more(self, more: Demands) -> Demands:
         """Return these demands with the stricter mode of TLS, and with the files that they lack."""
         return self._replace(
             tls=max(self.tls, more.tls),

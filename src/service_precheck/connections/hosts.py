@@ -13,7 +13,7 @@ class Host(NamedTuple):
     name: str
     port: int | None = None
 
-    def or_port(self, port: int | None) -> "Host":
+    def or_port(self, port: int | None) -> Host:
         """Return the host with this port, unless it has one."""
         return Host(self.name, self.port or port)
 

@@ -5,8 +5,6 @@ never searches the values. It searches the `outline`, in which each value takes 
 cuts the text at the positions that it finds. Only the finished pieces become strings.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from contextlib import suppress

@@ -72,7 +72,8 @@ class Redactor:
             searched[plain] = layers
             plain_marks = self._mark_through_escapes(plain, layers - 1, searched)
             if 1 in plain_marks:
-                marks = bytearray(map(max, marks, spread(plain_marks, text, escape_start)))
+                more = spread(plain_marks, text, escape_start)
+                marks = bytearray(map(max, marks, more, strict=False))
         return marks
 
     def _mark(self, text: str) -> bytearray:

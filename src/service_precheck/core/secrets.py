@@ -1,7 +1,5 @@
 """The secrets of the target that is being probed, and how to keep them out of messages."""
 
-from __future__ import annotations
-
 from contextvars import ContextVar
 from typing import Self
 

@@ -1,7 +1,5 @@
 """The result of a probe. The text output, JSON and the library all use the same object."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from .causes import Cause

@@ -1,7 +1,5 @@
 """Decide which changes in the tree the gate reports."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterator

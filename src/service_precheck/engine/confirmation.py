@@ -1,7 +1,5 @@
 """The last check: once everything is ready, probe the leaves with an old verdict once more."""
 
-from __future__ import annotations
-
 from .tree import Activity, Leaf, Tree
 
 # Do not rely on a verdict that is older than this many seconds.

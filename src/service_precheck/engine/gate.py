@@ -12,8 +12,6 @@ wrong, too, so it also exits if a server from its variables has not worked for t
 does so for a target with a timeout, which would then start again, and never expire.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 

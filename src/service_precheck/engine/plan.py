@@ -1,7 +1,5 @@
 """The facts about a target or a group that never change. Any thread may read them."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import Final
 

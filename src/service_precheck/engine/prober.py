@@ -5,8 +5,6 @@ and what a verdict means. After each verdict, `retry` plans the next attempt. Ev
 runs in the thread of their loop. `session` is the side of the probing threads.
 """
 
-from __future__ import annotations
-
 import math
 import os
 from collections import defaultdict

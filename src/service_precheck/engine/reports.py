@@ -1,7 +1,5 @@
 """The interface between a gate and its report."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from .state import GateSettings, Outcome, State

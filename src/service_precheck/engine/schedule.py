@@ -22,8 +22,6 @@ The user's `--interval` replaces this schedule, but not the delays that keep a s
 an account or blocking an address.
 """
 
-from __future__ import annotations
-
 DELAY_RATIO = 0.1
 # The shortest delay after an attempt that has reached a server, and after one that has not.
 MIN_SERVER_DELAY_SECONDS = 0.25

@@ -78,7 +78,7 @@ class State(Immutable):
         waited: float = 0.0,
         attempts: int = 0,
         retry_in: float | None = None,
-        members: tuple["State", ...] = (),
+        members: tuple[State, ...] = (),
         host: str = "",
         ip: str = "",
         kind: GroupKind | None = None,

@@ -203,7 +203,7 @@ class Branch(_BaseNode):
     """A group and its members."""
 
     def __init__(
-        self, plan: NodePlan, group: Group, members: tuple["Node", ...], begun: float
+        self, plan: NodePlan, group: Group, members: tuple[Node, ...], begun: float
     ) -> None:
         super().__init__(plan, begun)
         self.group: Final = group

@@ -84,7 +84,7 @@ class Workers:
         self._watches.add(token)
         try:
             threads.spawn(run, f"watch-{len(self._watches)}")
-        except (RuntimeError, MemoryError):
+        except RuntimeError, MemoryError:
             self._watches.discard(token)
             return False
         return True

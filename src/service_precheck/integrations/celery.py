@@ -1,7 +1,5 @@
 """Counts Celery's tasks as the application's requests. See "Signals" in Celery's user guide."""
 
-from __future__ import annotations
-
 from celery import Task, signals, states
 
 from service_precheck.monitor.api import Monitor

@@ -1,7 +1,5 @@
 """Finds the dependencies that a call goes to, by its address. This never looks up a name."""
 
-from __future__ import annotations
-
 import os.path
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Most attributes have a stable name and an old one: https://opentelemetry.io/docs/specs/semconv/.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import weakref

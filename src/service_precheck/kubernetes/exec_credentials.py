@@ -8,8 +8,6 @@ A run may take longer than an attempt. In that case, the attempt ends at its own
 next attempt waits for the same run. Once no target waits for a run any more, the run is killed.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time
@@ -286,5 +284,5 @@ def _timestamp(text: str) -> float:
     """Return an RFC 3339 time as seconds since the epoch, or infinity if it is invalid."""
     try:
         return datetime.fromisoformat(text).timestamp()
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return float("inf")

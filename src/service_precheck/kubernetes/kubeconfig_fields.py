@@ -5,8 +5,6 @@ names the unusable field and its file. It is not final, because somebody may fix
 gate waits.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from pathlib import Path

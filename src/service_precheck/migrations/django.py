@@ -76,7 +76,7 @@ def _labels_in(path: str) -> set[str]:
         return set()
     try:
         module = ast.parse(source)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         raise _unknown_label(f"the gate cannot parse {path}") from None
     labels = set()
     for statement in _class_statements(module):

@@ -1,7 +1,5 @@
 """The options for migrations, and what they require together with the application's files."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Moves calls between the workers: each shares its own, and the leader adds them up."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 

@@ -1,5 +1,6 @@
 """`Monitor`, the interface for Python applications. It checks the arguments for a `Runner`."""
 
+# Otherwise, `inspect.signature` would fail at the names that only the type checker imports.
 from __future__ import annotations
 
 import logging
@@ -7,7 +8,7 @@ import os
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, overload
 
 from service_precheck.core.errors import Masked, UsageError, closest, invalid
 from service_precheck.engine.state import ExitStatus, GateSettings, Outcome, State
@@ -37,9 +38,6 @@ from .wrap import App, FlaskApp, StarletteApp, wrapped
 if TYPE_CHECKING:
     from prometheus_client import Metric
 
-Function = TypeVar("Function", bound=Callable[[], object])
-EventHandler = TypeVar("EventHandler", bound=Callable[[Event], object])
-FrameworkApp = TypeVar("FrameworkApp", bound=StarletteApp | FlaskApp)
 
 # In a restarted worker, `wait` waits at most this long for the first results.
 FIRST_RESULTS_SECONDS = 1.0
@@ -190,7 +188,9 @@ class Monitor:
     def _tracked_names(self) -> list[str]:
         return [*(target.name for target in self.targets()), *self._settings.check_names()]
 
-    def listen(self, function: EventHandler) -> EventHandler:
+    def listen[EventHandler: Callable[[Event], object]](
+        self, function: EventHandler
+    ) -> EventHandler:
         """Pass an `Event` to a function after each change. This also works as a decorator.
 
         Each listener has its own thread and queue, so one that fails or hangs harms nothing. Only
@@ -201,10 +201,10 @@ class Monitor:
         return function
 
     @overload
-    def check(self, function: Function, /) -> Function: ...
+    def check[Function: Callable[[], object]](self, function: Function, /) -> Function: ...
 
     @overload
-    def check(
+    def check[Function: Callable[[], object]](
         self,
         /,
         *,
@@ -242,7 +242,7 @@ class Monitor:
             return lambda function: self._add_check(function, name, optional, options)
         return self._add_check(function, name, optional, options)
 
-    def _add_check(
+    def _add_check[Function: Callable[[], object]](
         self, function: Function, name: str, optional: bool, options: dict[Option[str], str]
     ) -> Function:
         if not callable(function):
@@ -303,7 +303,9 @@ class Monitor:
         self._served = self._runner.worker, port, host, app
 
     @overload
-    def wrap(self, app: FrameworkApp, *, endpoints: bool = True) -> FrameworkApp: ...
+    def wrap[FrameworkApp: StarletteApp | FlaskApp](
+        self, app: FrameworkApp, *, endpoints: bool = True
+    ) -> FrameworkApp: ...
 
     @overload
     def wrap(self, app: App, *, endpoints: bool = True) -> App: ...

@@ -3,8 +3,6 @@
 All times come from `monotonic()`, which is the same clock in all processes of a machine.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Reports the changes of dependencies to the log, and to functions of the application."""
 
-from __future__ import annotations
-
 import logging
 import sys
 import threading
@@ -9,7 +7,6 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Generic, TypeVar
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import ready
@@ -18,8 +15,6 @@ from service_precheck.report import suffix, words
 from service_precheck.system import threads
 
 from .health import Condition, Dependency, Severity
-
-T = TypeVar("T")
 
 MAX_WAITING_CHANGES = 1000
 
@@ -62,7 +57,7 @@ class Event:
         )
 
 
-class Listener(Generic[T]):
+class Listener[T]:
     """Passes changes to a function, in order and in another thread, since it may block or fail.
 
     If no thread can start, the changes wait for `deliver`. Only an `urgent` listener, such as the

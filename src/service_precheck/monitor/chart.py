@@ -1,7 +1,5 @@
 """Turns a timeline into SVG paths, for a picture of WIDTH by HEIGHT units."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

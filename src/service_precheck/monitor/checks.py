@@ -8,8 +8,6 @@ The text of an exception may contain any secret, so we show only its type and pl
 reason, a check raises `service_precheck.plugin.blocked`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import threading

@@ -11,8 +11,6 @@ Calls notice a change sooner than probes do. So if they contradict the last prob
 decides. Otherwise, every outage would begin and end with a moment of `degraded`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

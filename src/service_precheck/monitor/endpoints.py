@@ -9,8 +9,6 @@
 | `/`        | people     | see `status_page`                                               |
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass

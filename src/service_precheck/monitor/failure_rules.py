@@ -1,7 +1,5 @@
 """Decides whether too many calls fail. The same rules apply to the application's requests."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -8,8 +8,6 @@ then reach its files only through that descriptor. All locks are those of flock(
 kernel releases when a process ends.
 """
 
-from __future__ import annotations
-
 import errno
 import hashlib
 import os

@@ -1,7 +1,5 @@
 """The headline of the status page, `/healthz` and the log: whether requests fail, and why."""
 
-from __future__ import annotations
-
 import math
 
 from service_precheck.report import words

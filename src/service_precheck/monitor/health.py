@@ -3,8 +3,6 @@
 All objects are immutable and contain no secrets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Notices a blocked event loop. It accepts no requests, and makes all its open calls look slow."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -4,8 +4,6 @@ A dependency has the same series in every condition, so that no alert loses its 
 cause adds a series, which then stays.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from prometheus_client import CollectorRegistry, Metric

@@ -1,18 +1,13 @@
 """Converts records and tuples to JSON and back. Their annotations are the schema."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 import json
 import operator
 from collections.abc import Callable
 from enum import Enum
-from itertools import starmap
 from types import UnionType
-from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
-
-Record = TypeVar("Record")
+from typing import Any, cast, get_args, get_origin, get_type_hints
 
 
 def encode(record: object) -> bytes:
@@ -20,11 +15,11 @@ def encode(record: object) -> bytes:
     return json.dumps(record, default=_fields).encode()
 
 
-def decode(kind: type[Record], data: bytes) -> Record | None:
+def decode[Record](kind: type[Record], data: bytes) -> Record | None:
     """Return the record in a JSON text, or None if the text does not match its annotations."""
     try:
         return cast("Record", _reader(cast("type", kind))(json.loads(data)))
-    except (KeyError, OverflowError, RecursionError, TypeError, ValueError):
+    except KeyError, OverflowError, RecursionError, TypeError, ValueError:
         return None
 
 
@@ -66,7 +61,7 @@ def _reader(kind: Any) -> Callable[[Any], object]:  # noqa: ANN401 any annotatio
 
 
 def _read_items(readers: list[Callable[[Any], object]], values: list[object]) -> tuple[Any, ...]:
-    return tuple(starmap(operator.call, zip(readers, values, strict=True)))
+    return tuple(map(operator.call, readers, values, strict=True))
 
 
 def _require(kind: type, value: object) -> object:

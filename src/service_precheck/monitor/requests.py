@@ -4,8 +4,6 @@ A request ends when its response begins, so a stream may last for ever. Its cloc
 application waits for the client, so no client can cause a stall.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace

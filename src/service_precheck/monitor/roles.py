@@ -1,7 +1,5 @@
 """Decides whether a worker probes the targets, or relies on the results of the leader."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 
 from service_precheck.system import clock

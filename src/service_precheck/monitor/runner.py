@@ -3,8 +3,6 @@
 A passive process has no thread, lock or port. It only reads the results of running workers.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 from collections.abc import Callable
@@ -112,7 +110,7 @@ class Runner:
             try:
                 worker = self.start()
                 worker.take_free_roles()
-            except (OSError, RuntimeError):
+            except OSError, RuntimeError:
                 self._settings.site = None
                 raise
 

@@ -3,8 +3,6 @@
 The server ignores the content of requests, and closes each connection after its reply.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import selectors
@@ -130,7 +128,7 @@ class EndpointServer:
     def _advance(self, client: Client) -> None:
         try:
             self._selector.modify(client.sock, next(client.steps), client)
-        except (StopIteration, OSError):
+        except StopIteration, OSError:
             self._drop(client)
 
     def _must_drop(self, oldest: Client) -> bool:

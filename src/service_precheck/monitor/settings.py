@@ -1,7 +1,5 @@
 """The settings of a monitor. Processes with the same settings share their results."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass

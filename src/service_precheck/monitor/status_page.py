@@ -4,8 +4,6 @@ The first sentence is the whole answer. This module chooses and orders the facts
 `templates/` show them.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import socket

@@ -13,8 +13,6 @@
 | `ready`          | nothing; exists once everything has been ready  | any worker                |
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Samples the dependencies at regular times, for the timelines on the status page."""
 
-from __future__ import annotations
-
 from .calls import Totals
 from .health import PRECEDENCE, Dependency, Health, Sample, Timeline
 

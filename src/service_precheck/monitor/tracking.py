@@ -5,8 +5,6 @@ relies on the atomic operations of `deque` and `dict`. Without the GIL, the tota
 calls.
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import inspect
@@ -19,7 +17,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from concurrent.futures import CancelledError
 from contextlib import suppress
 from types import CoroutineType
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from service_precheck.catalogue.faults import is_rejected_write
 from service_precheck.core.text import escaped
@@ -29,7 +27,6 @@ from .calls import MAX_WINDOW_CALLS, Call, CallLimits, Result, Tally, Totals, ne
 from .checks import is_async
 from .loop_watchdog import BLOCKED_SECONDS, LoopWatchdog
 
-Function = TypeVar("Function", bound=Callable[..., Any])
 # The exceptions that are not the dependency's fault: their classes, or a test for them.
 Ignored = type[BaseException] | tuple[type[BaseException], ...] | Callable[[Exception], bool]
 # For each id: when the call began, and its slow limit.
@@ -182,7 +179,7 @@ class Tracker:
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         self.__exit__(kind, error, traceback)
 
-    def __call__(self, function: Function) -> Function:
+    def __call__[Function: Callable[..., Any]](self, function: Function) -> Function:
         """Return a function that records each call. Raises TypeError for a generator."""
         original = inspect.unwrap(function)
         if inspect.isgeneratorfunction(original) or inspect.isasyncgenfunction(original):

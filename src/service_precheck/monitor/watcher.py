@@ -10,8 +10,6 @@ new one. So the watcher then waits for ten minutes. The last verdict stays valid
 prober tries a changed password file at once. A worker that takes over continues the pause.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections import Counter

@@ -6,8 +6,6 @@ normally, that is the leader, too. The others keep trying both, so they take ove
 While the leader shares no results, they probe for themselves.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import threading

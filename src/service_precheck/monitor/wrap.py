@@ -1,7 +1,5 @@
 """Middleware that counts requests, and answers `/livez` and `/readyz` on the application's port."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Iterator, MutableMapping
 from dataclasses import dataclass, field
 from itertools import chain

@@ -25,7 +25,7 @@ def family_of(address: str) -> int | None:
     for family, text in ((AF_INET, address), (AF_INET6, bare)):
         try:
             socket.inet_pton(family, text)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             continue
         return family
     return None

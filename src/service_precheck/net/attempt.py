@@ -1,11 +1,12 @@
 """The limits of one probe, and what the probes of a gate share."""
 
+# Otherwise, `inspect.signature` would fail at the names that only the type checker imports.
 from __future__ import annotations
 
 import math
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 from service_precheck.core.secrets import forget_secrets, printable
 from service_precheck.core.text import seconds
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
 
 # A watch checks at this interval, in seconds, whether it was cancelled.
 CANCEL_CHECK_SECONDS = 1.0
-T = TypeVar("T")
 
 
 class Kept(Protocol):
@@ -96,7 +96,7 @@ class Attempt:
         # If True, `connect` first tries the addresses of an earlier look-up.
         self.reuses_addresses = False
 
-    def state(self, kind: type[T]) -> T:
+    def state[T](self, kind: type[T]) -> T:
         """Return the target's one instance of a class, which passes from one attempt to the next.
 
         The first call creates it, without arguments. An attempt from `share` has its own instances.

@@ -1,7 +1,5 @@
 """Open a `Stream` to a host or a Unix socket, or explain why that failed."""
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

@@ -5,8 +5,6 @@ and its reader decides when to stop. Nothing is ever decompressed. Data that is 
 the cause `protocol`. A response that ends too early has the cause `closed-early`.
 """
 
-from __future__ import annotations
-
 import re
 import string
 import time
@@ -157,7 +155,7 @@ class Response:
                 now = datetime.fromtimestamp(time.time(), UTC)
                 wait = (parsedate_to_datetime(text) - now).total_seconds()
             # A date without a known time zone raises TypeError.
-            except (ValueError, TypeError, OverflowError, IndexError):
+            except ValueError, TypeError, OverflowError, IndexError:
                 return None
         return min(max(0.0, wait), max_retry_seconds(self.status))
 
@@ -310,7 +308,7 @@ class _Exchange:
             )
             data = self._h11.send(head) + self._h11.send(h11.Data(body))
             data += self._h11.send(h11.EndOfMessage())
-        except (h11.LocalProtocolError, ValueError):
+        except h11.LocalProtocolError, ValueError:
             hint = "send only one Host header, and neither Content-Length nor Transfer-Encoding"
             raise blocked(Cause.LOCAL, "the headers of the request are invalid", hint) from None
         self.stream.write(data)

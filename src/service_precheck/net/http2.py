@@ -125,7 +125,7 @@ class Connection:
             self._h2.send_data(self._stream_id, body, end_stream=True)
         except exceptions.TooManyStreamsError:
             raise blocked(Cause.OVERLOADED, f"{peer} accepts no requests at the moment") from None
-        except (exceptions.FlowControlError, exceptions.FrameTooLargeError):
+        except exceptions.FlowControlError, exceptions.FrameTooLargeError:
             seen = f"{peer} does not accept a body of {len(body)} bytes"
             raise blocked(Cause.UNSUPPORTED, seen) from None
         except exceptions.H2Error:

@@ -45,7 +45,7 @@ def tcp_counters() -> TcpCounters:
             names, values = (line.split() for line in file if line.startswith(b"Tcp:"))
         counters = dict(zip(names, values, strict=True))
         return TcpCounters(int(counters[b"PassiveOpens"]), int(counters[b"OutRsts"]))
-    except (OSError, ValueError, KeyError):
+    except OSError, ValueError, KeyError:
         return TcpCounters()
 
 

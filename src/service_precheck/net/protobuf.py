@@ -4,8 +4,6 @@ See "Encoding" on protobuf.dev. This module works without a schema: callers name
 numbers, and other fields are ignored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause

@@ -5,6 +5,7 @@ the peer sends a byte now and then. All reads are limited in size. This module t
 operating system into causes, so that a probe contains only its protocol.
 """
 
+# Otherwise, `inspect.signature` would fail at the names that only the type checker imports.
 from __future__ import annotations
 
 import os

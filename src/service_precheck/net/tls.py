@@ -153,7 +153,7 @@ class TlsClient:
             data = self._ssl_object.read(max_bytes)
         except ssl.SSLWantReadError:
             return None
-        except (ssl.SSLZeroReturnError, ssl.SSLEOFError):
+        except ssl.SSLZeroReturnError, ssl.SSLEOFError:
             data = b""
         except OSError as error:
             raise self._explain(error) from error
@@ -200,7 +200,7 @@ class TlsClient:
         try:
             dates = [certificate.get_info()["notAfter"] for certificate in chain]
             expiry = min(map(ssl.cert_time_to_seconds, dates))
-        except (OSError, KeyError, ValueError):
+        except OSError, KeyError, ValueError:
             return None
         return int((expiry - time.time()) // _DAY_SECONDS)
 
@@ -244,7 +244,7 @@ class TlsClient:
         """Return the subject alternative names and the common names of the server's certificate."""
         try:
             fields = self._ssl_object.sent_chain()[0].get_info()
-        except (OSError, IndexError, ValueError):
+        except OSError, IndexError, ValueError:
             return [], []
         alternative = [str(value) for _, value in fields.get("subjectAltName", ())]
         subject = [attribute for group in fields.get("subject", ()) for attribute in group]

@@ -1,19 +1,17 @@
 """Probe a target that has several hosts. Each gets a part of the time, and all get one verdict."""
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import TypeVar
 
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.target import NOBODY, Target
 
-T = TypeVar("T")
 # Probes one host and port.
-Probe = Callable[[str, int, Attempt], T]
+type Probe[T] = Callable[[str, int, Attempt], T]
 
 
-def _results(
+def _results[T](
     target: Target, attempt: Attempt, probe: Probe[T], priority: Sequence[str], final: Sequence[str]
 ) -> Iterator[T]:
     """Yield the result of each host that is ready. In the end, raise NotReady for the others."""
@@ -30,7 +28,7 @@ def _results(
         raise combine(obstacles, priority)
 
 
-def first(
+def first[T](
     target: Target,
     attempt: Attempt,
     probe: Probe[T],
@@ -46,7 +44,7 @@ def first(
     return next(_results(target, attempt, probe, priority, final))
 
 
-def every(
+def every[T](
     target: Target,
     attempt: Attempt,
     probe: Probe[T],

@@ -5,8 +5,6 @@ and working directory, but its standard input is empty. It runs in its own proce
 gate kills at the end of the probe.
 """
 
-from __future__ import annotations
-
 import re
 import signal
 from collections.abc import Iterable

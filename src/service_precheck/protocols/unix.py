@@ -4,8 +4,6 @@ See unix(7). The probe opens a stream connection, and closes it without sending 
 the server one connection.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from service_precheck.core.causes import Cause

@@ -4,8 +4,6 @@
 text of a signal handler that interrupts a frame, which leaves the cursor hidden.
 """
 
-from __future__ import annotations
-
 import math
 import os
 

@@ -4,8 +4,6 @@ All facts come from the code that the gate uses: the parser, the scheme's table,
 the resolver's plan for a name.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 

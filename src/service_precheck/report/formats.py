@@ -5,8 +5,6 @@ output. A report never delays the gate or changes its exit status: it skips what
 once.
 """
 
-from __future__ import annotations
-
 import os
 
 from service_precheck.arguments import TERMINATION_LOG

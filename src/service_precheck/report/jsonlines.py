@@ -4,8 +4,6 @@ On Linux, a pipe accepts a line of up to 4 KiB as a whole, so a reader never see
 stay within this limit, long texts and lists are cut.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import math

@@ -4,8 +4,6 @@ The report restores the terminal at the end, at a signal and at Ctrl-Z.
 Once the gate is in the background, it continues with plain lines.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import signal

@@ -1,7 +1,5 @@
 """Write to standard output and standard error without ever waiting for them."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

@@ -4,8 +4,6 @@ A hint appears when its cause has lasted a few seconds. It cannot wait until the
 in a pod may wait forever.
 """
 
-from __future__ import annotations
-
 import math
 
 from service_precheck.core.causes import Cause

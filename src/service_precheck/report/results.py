@@ -1,7 +1,5 @@
 """The results of `precheck check`, as a table or as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from textwrap import wrap
 

@@ -5,8 +5,6 @@ docs/reference/output.md describes the format. A line has a field only if its na
 show the same fact.
 """
 
-from __future__ import annotations
-
 import re
 from urllib.parse import quote
 

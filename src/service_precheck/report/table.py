@@ -5,8 +5,6 @@ If the terminal has too few rows, the table only counts the dependencies that ar
 cuts reasons to one line, and finally counts the other dependencies that do not fit.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Find out if the gate shares its terminal. The live table would erase other programs' lines."""
 
-from __future__ import annotations
-
 import os
 import signal
 
@@ -56,7 +54,7 @@ def _neighbours() -> set[str]:
                 continue
             with open(f"/proc/{pid}/stat", "rb") as file:
                 state, parent = file.read().rpartition(b")")[2].split()[:2]
-        except (OSError, ValueError):
+        except OSError, ValueError:
             # The process has ended, or it is hidden from this user.
             continue
         parents[pid] = parent.decode()

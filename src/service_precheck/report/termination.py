@@ -14,8 +14,6 @@ A gate that opens leaves its result there, which `why` and `lint` read without t
 These lines are short, so that many of them fit.
 """
 
-from __future__ import annotations
-
 import math
 import os
 from contextlib import suppress

@@ -4,8 +4,6 @@ This module shortens names, and escapes their invisible characters. The texts of
 already safe to show.
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Draw boxes and arrows in the languages of Mermaid and Graphviz."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum

@@ -9,8 +9,6 @@ application.
 This module never imports a server that is not already running.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import traceback

@@ -13,11 +13,8 @@ import time
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Generic, TypeVar
 
 from . import clock
-
-T = TypeVar("T")
 
 NAME_PREFIX = "precheck-"
 # A signal usually interrupts a wait of the main thread. But if it arrives just before the wait, or
@@ -71,7 +68,7 @@ def running() -> list[threading.Thread]:
     return [t for t in threading.enumerate() if t.name.startswith(NAME_PREFIX) and t.is_alive()]
 
 
-class Mailbox(Generic[T]):
+class Mailbox[T]:
     """A queue whose reader handles signals while it waits.
 
     `queue.Queue` holds a mutex in each method, so a signal handler that closes a monitor, or a
@@ -98,7 +95,7 @@ class Mailbox(Generic[T]):
                 raise TimeoutError
 
 
-def call(function: Callable[[], T], name: str, timeout: float | None = None) -> T:
+def call[T](function: Callable[[], T], name: str, timeout: float | None = None) -> T:
     """Call a function in another thread, and return its result or raise its exception.
 
     The main thread must use this for each file that the user names, so that it handles signals

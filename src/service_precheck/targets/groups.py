@@ -1,11 +1,9 @@
 """Groups of targets, such as `any(a, b)`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from enum import StrEnum, auto
-from typing import Final, TypeVar, cast
+from typing import Final, cast
 
 from service_precheck.core.file_settings import NO_FILES, FileSettings
 from service_precheck.core.immutable import Immutable
@@ -16,7 +14,6 @@ from .option import Given, Option
 from .spelling import quoted
 from .target import Target
 
-T = TypeVar("T")
 # This target stands for the servers in the application's settings.
 AUTO = "auto"
 GROUP_OPTIONS = (NAME, TIMEOUT, ON_TIMEOUT, *OUTERMOST)
@@ -66,7 +63,7 @@ class Group(Immutable):
         """True if `auto` is among the members."""
         return any(map(is_auto, self.members))
 
-    def __getitem__(self, option: Option[T]) -> T:
+    def __getitem__[T](self, option: Option[T]) -> T:
         """Return the value of an option, or its default."""
         return cast("T", dict(self.given).get(option.name, _OPTIONS[option.name].default))
 

@@ -19,8 +19,6 @@ Given = tuple[tuple[str, object], ...]
 _Check = Callable[[Any], Iterable[InvalidInput]]
 _ReadFiles = Callable[[Any], object]
 T_co = TypeVar("T_co", covariant=True)
-T_contra = TypeVar("T_contra", contravariant=True)
-V = TypeVar("V")
 
 
 class _Traits(TypedDict, total=False):
@@ -33,7 +31,7 @@ class _Traits(TypedDict, total=False):
     read_files: _ReadFiles | None
 
 
-class Option(Immutable, Generic[T_co]):
+class Option(Immutable, Generic[T_co]):  # noqa: UP046 mypy would not infer covariance
     """One option of a scheme: a row of its table. `target[option]` has the type `T_co`.
 
     `meaning` explains it in one sentence without a full stop. `default` is its value if it is not
@@ -60,8 +58,8 @@ class Option(Immutable, Generic[T_co]):
     read_files: _ReadFiles | None
 
     @overload
-    def __init__(
-        self: "Option[V | None]",
+    def __init__[V](
+        self: Option[V | None],
         name: str,
         kind: ValueKind[V],
         meaning: str,
@@ -69,8 +67,8 @@ class Option(Immutable, Generic[T_co]):
     ) -> None: ...
 
     @overload
-    def __init__(
-        self: "Option[V]",
+    def __init__[V](
+        self: Option[V],
         name: str,
         kind: ValueKind[V],
         meaning: str,
@@ -79,8 +77,8 @@ class Option(Immutable, Generic[T_co]):
     ) -> None: ...
 
     @overload
-    def __init__(
-        self: "Option[tuple[V, ...]]",
+    def __init__[V](
+        self: Option[tuple[V, ...]],
         name: str,
         kind: ValueKind[V],
         meaning: str,
@@ -161,12 +159,12 @@ class Option(Immutable, Generic[T_co]):
         return f"{user}:***"
 
 
-class Settable(Protocol[T_contra]):
+class Settable[T](Protocol):
     """An option as `with_option` sees it. With `Option[V]`, mypy would accept any value."""
 
     name: str
 
-    def given(self, value: T_contra) -> Given:
+    def given(self, value: T) -> Given:
         """Return the option with a value."""
 
 

@@ -4,8 +4,6 @@ A module is loaded when a target needs it. Installed packages can add schemes wi
 the group `service_precheck.schemes`. They are searched only for a scheme that is not built in.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 from importlib import import_module

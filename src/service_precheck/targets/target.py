@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator
 from enum import StrEnum
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self, cast
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 MAX_TARGET_LENGTH = 65_536
 # If a target's protocol may be wrong, it gets this time for a second connection after no reply.
 SECOND_TRY_SECONDS = 2.0
-V = TypeVar("V")
 
 
 # These causes prove that nobody serves at a host: its name does not exist or has no address, or its
@@ -98,7 +97,7 @@ class Scheme(NamedTuple):
 
     name: str
     form: Form
-    probe: Callable[["Target", Attempt], Verdict]
+    probe: Callable[[Target, Attempt], Verdict]
     proves: str
     not_proves: str
     example: str
@@ -111,20 +110,20 @@ class Scheme(NamedTuple):
     port: int | None = None
     min_interval: float = 0.0
     attempt_timeout: float = 5.0
-    check: Callable[["Target"], Iterable[InvalidInput]] | None = None
-    follow: Callable[["Target", "Connection"], "Target"] | None = None
-    notes: Callable[["Target"], tuple[str, ...]] | None = None
-    requires: Callable[["Target"], tuple[Requirement, ...]] = lambda _: ()
-    watch: Callable[["Target", Attempt], Iterator[Verdict]] | None = None
+    check: Callable[[Target], Iterable[InvalidInput]] | None = None
+    follow: Callable[[Target, "Connection"], Target] | None = None  # noqa: UP037 for `inspect`
+    notes: Callable[[Target], tuple[str, ...]] | None = None
+    requires: Callable[[Target], tuple[Requirement, ...]] = lambda _: ()
+    watch: Callable[[Target, Attempt], Iterator[Verdict]] | None = None
     plain: str = ""
     common_name: bool = False
     databases: bool = False
     token_as_user: bool = True
     not_implies: Option[bool] | None = None
     objects: tuple[AnyOption, ...] = ()
-    looks_inside: Callable[["Target"], bool] = lambda _: False
+    looks_inside: Callable[[Target], bool] = lambda _: False
     needs_login: tuple[AnyOption, ...] = ()
-    finish_handshake: Callable[["Stream"], None] | None = None
+    finish_handshake: Callable[["Stream"], None] | None = None  # noqa: UP037 for `inspect`
     common: tuple[AnyOption, ...] = COMMON
 
     @property
@@ -134,7 +133,7 @@ class Scheme(NamedTuple):
 
     def over_tls(
         self, name: str, example: str, options: tuple[AnyOption, ...], **changes: object
-    ) -> "Scheme":
+    ) -> Scheme:
         """Return a new scheme `name`, which speaks the protocol of this one over TLS.
 
         It has the options of this scheme except `tls`, and those in `options` that this scheme
@@ -147,9 +146,10 @@ class Scheme(NamedTuple):
             "options": tuple(unique.values()),
             "plain": self.name,
         }
-        return self._replace(name=name, example=example, **(fields | changes))
+        fields |= changes
+        return self._replace(name=name, example=example, **fields)
 
-    def errors(self, target: "Target") -> tuple[InvalidInput, ...]:
+    def errors(self, target: Target) -> tuple[InvalidInput, ...]:
         """Return the errors that the checks of this scheme and its options find, each once."""
         found: list[InvalidInput] = []
         if self.check:
@@ -292,7 +292,7 @@ class Target(Immutable):
         """The options that the target was written with, each once."""
         return [self._row(name) for name in dict(self.given)]
 
-    def __getitem__(self, option: Option[V]) -> V:
+    def __getitem__[V](self, option: Option[V]) -> V:
         """Return the value of an option, or its default.
 
         The scheme must have an option with this name, and its own row supplies the default.
@@ -311,12 +311,12 @@ class Target(Immutable):
         """Return True if the target was written with an option, unless it turns a flag off."""
         return any(name == option.name and value is not False for name, value in self.given)
 
-    def with_option(self, option: Settable[V], value: V) -> Self:
+    def with_option[V](self, option: Settable[V], value: V) -> Self:
         """Return a copy whose options end with this one. It replaces any earlier values."""
         others = tuple(pair for pair in self.given if pair[0] != option.name)
         return self.replace(given=others + option.given(value))
 
-    def with_default(self, option: Settable[V], value: V) -> Self:
+    def with_default[V](self, option: Settable[V], value: V) -> Self:
         """Like `with_option`, unless the target has the option, or the value is empty or False."""
         has_option = any(name == option.name for name, _ in self.given)
         return self.with_option(option, value) if value and not has_option else self

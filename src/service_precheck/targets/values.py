@@ -2,14 +2,11 @@
 
 import re
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 from service_precheck.core.errors import invalid
 
-T = TypeVar("T")
 
-
-class ValueKind(Generic[T]):
+class ValueKind[T]:
     """A kind of value. `shape` shows in the help what to write.
 
     `read` converts text to a value or raises UsageError, and `write` does the opposite. If `read`

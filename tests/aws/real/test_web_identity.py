@@ -56,7 +56,7 @@ def works(store: MinIO, operation: str = "head_bucket", bucket: str = "uploads")
     try:
         client = session.create_client("s3", endpoint_url=f"https://{store.place}")
         getattr(client, operation)(Bucket=bucket)
-    except (BotoCoreError, ClientError):
+    except BotoCoreError, ClientError:
         return False
     return True
 

@@ -3,8 +3,6 @@
 The release `shop` waits for `auto`. The release `control` has the same chart, but no gate.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

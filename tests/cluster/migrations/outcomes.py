@@ -1,7 +1,5 @@
 """What must be true after the releases of the story about migrations."""
 
-from __future__ import annotations
-
 from harness.cluster.helpers import Namespace, until
 from harness.cluster.migrations.deployers import Deployer
 from harness.cluster.migrations.story import Releases, Step, sql

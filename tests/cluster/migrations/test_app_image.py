@@ -3,8 +3,6 @@
 The database does not exist here. A gate that waits for its name has read the migrations.
 """
 
-from __future__ import annotations
-
 import stat
 from collections.abc import Iterator
 

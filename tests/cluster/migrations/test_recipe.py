@@ -3,8 +3,6 @@
 Its test with Flux is in `test_flux.py`, because only one process can run Flux's controller.
 """
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """An injected gate restarts if a real server requires the password that a variable lacks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

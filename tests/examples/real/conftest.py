@@ -1,7 +1,5 @@
 """The network that all tests in this folder share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """The steps of the guides succeed with real servers."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """The memory that the monitor adds to an application."""
 
-from __future__ import annotations
-
 import statistics
 from pathlib import Path
 

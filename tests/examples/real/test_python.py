@@ -1,7 +1,5 @@
 """The programs in `examples/python`, under the servers that people use."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

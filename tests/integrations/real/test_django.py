@@ -1,7 +1,5 @@
 """A Django project with real databases, caches and web servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from http.client import HTTPConnection

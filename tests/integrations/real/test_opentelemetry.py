@@ -1,7 +1,5 @@
 """The span processor with real instrumentations and servers, in both semantic conventions."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import ExitStack, closing, suppress

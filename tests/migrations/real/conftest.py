@@ -1,7 +1,5 @@
 """The fixture `database`. The tests of one file share their servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -4,8 +4,6 @@ The user `owner` migrates. The user `app` may only read. Each migration starts w
 updates a table outside the application's schema. A lock on that table holds the migration.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import re

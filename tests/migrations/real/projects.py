@@ -3,8 +3,6 @@
 Migration N creates the table `orders_N`, which version N of the application reads.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import sys

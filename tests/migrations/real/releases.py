@@ -1,7 +1,5 @@
 """Compare the gates of one version of an application with a real client."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from enum import Enum

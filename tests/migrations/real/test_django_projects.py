@@ -1,7 +1,5 @@
 """On two public projects, the gate agrees with Django's own `migrate --check`."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import sys

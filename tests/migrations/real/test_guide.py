@@ -1,7 +1,5 @@
 """Each target in the guide's table works with its real tool."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What a check for migrations costs the server and the migrations, as the server itself sees it."""
 
-from __future__ import annotations
-
 import select
 import socket
 import time

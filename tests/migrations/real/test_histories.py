@@ -1,7 +1,5 @@
 """Histories that are not a straight line: baselines, squashes, late migrations and branches."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The gate reads the table that the tool would read, whatever PostgreSQL's search path is."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

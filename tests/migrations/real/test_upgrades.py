@@ -1,7 +1,5 @@
 """With each real tool, a version's gate is open exactly when that version can use the database."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

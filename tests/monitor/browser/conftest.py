@@ -1,8 +1,6 @@
 """The fixtures `browser`, which is Debian's Chromium, and `page`, which shows invented states in
 it."""
 
-from __future__ import annotations
-
 import threading
 from typing import TYPE_CHECKING, Any
 

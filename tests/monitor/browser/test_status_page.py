@@ -1,7 +1,5 @@
 """The page for people, in a real browser."""
 
-from __future__ import annotations
-
 import signal
 import time
 from typing import TYPE_CHECKING

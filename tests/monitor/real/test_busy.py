@@ -1,7 +1,5 @@
 """An application under gunicorn whose workers all wait for a silent database."""
 
-from __future__ import annotations
-
 import contextlib
 import select
 import sys

@@ -1,7 +1,5 @@
 """The application's own checks and tasks in the pools of Celery."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -3,8 +3,6 @@
 Each test is one of the scenarios that the monitor is for.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing

@@ -1,7 +1,5 @@
 """The monitor in the workers of gunicorn, with a real Redis."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sqlite3

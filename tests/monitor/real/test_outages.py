@@ -1,7 +1,5 @@
 """Ten outages of an application under load, which tracks its calls with `track`."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack

@@ -3,8 +3,6 @@
 The logins are real, but the time between them is simulated. MariaDB only counts them.
 """
 
-from __future__ import annotations
-
 import pymysql
 import pytest
 

@@ -1,7 +1,5 @@
 """The same lines start the monitor in each worker of a server, and never in its parent."""
 
-from __future__ import annotations
-
 import os
 import signal
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Time spent waiting for a client is not a stall, but time spent in the application is."""
 
-from __future__ import annotations
-
 import json
 import signal
 import socket

@@ -6,8 +6,6 @@ remembers a negative answer like a caching DNS server. Real servers round the re
 different ways, and `Cache` can imitate each of them.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, field

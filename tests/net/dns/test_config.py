@@ -1,7 +1,5 @@
 """The gate reads `/etc/resolv.conf` and `/etc/hosts` as glibc does."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 The clock is simulated.
 """
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

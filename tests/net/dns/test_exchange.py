@@ -1,7 +1,5 @@
 """A single DNS query: which server gets it, which answers count, and how long it may take."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 

@@ -1,8 +1,6 @@
 """Tests for DNS messages: dnspython reads the messages that we write, and we read those that it
 writes."""
 
-from __future__ import annotations
-
 import ipaddress
 import struct
 

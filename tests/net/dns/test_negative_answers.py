@@ -3,8 +3,6 @@
 The resolver waits until they expire, but only if it is sure that there is a cache.
 """
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

@@ -1,7 +1,5 @@
 """The full names that the resolver tries for a target, with the resolv.conf files of real pods."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

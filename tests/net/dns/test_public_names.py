@@ -5,8 +5,6 @@ The pod is in the namespace `shop`. The cluster also has the namespace `dev`. Th
 `internet` answers all queries that CoreDNS forwards.
 """
 
-from __future__ import annotations
-
 import time
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests with several DNS caches behind one address. The clock and the caches are simulated."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

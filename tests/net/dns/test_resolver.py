@@ -1,7 +1,5 @@
 """Name look-ups as a pod makes them, with search lists, hosts files, wildcards, IPv4 and IPv6."""
 
-from __future__ import annotations
-
 import itertools
 import threading
 import time

@@ -1,7 +1,5 @@
 """Tests for the warning about a search domain that keeps an application from a name."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.fixtures import Enter

@@ -1,7 +1,5 @@
 """Name look-ups with real DNS servers: BIND, Knot, CoreDNS, dnsmasq and Unbound."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Tests of the AMQP probe with scripted brokers, whose replies are rare, outdated or invalid."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

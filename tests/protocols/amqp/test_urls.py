@@ -1,7 +1,5 @@
 """The URLs of Celery, Symfony and pika become targets that require the same."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.attempts import single

@@ -6,8 +6,6 @@
 The driver runs in its own process, because it leaves threads behind.
 """
 
-from __future__ import annotations
-
 import multiprocessing
 import ssl
 from concurrent.futures import ProcessPoolExecutor
@@ -67,6 +65,6 @@ def _works(place: str, statements: Sequence[str], level: str, options: dict[str,
             number = ConsistencyLevel.name_to_value[level]
             for statement in statements:
                 session.execute(SimpleStatement(statement, consistency_level=number), timeout=10)
-        except (NoHostAvailable, DriverException):
+        except NoHostAvailable, DriverException:
             return False
     return True

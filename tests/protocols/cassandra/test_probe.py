@@ -1,7 +1,5 @@
 """Tests of the Cassandra probe with scripted nodes, whose replies are rare or invalid."""
 
-from __future__ import annotations
-
 import struct
 from binascii import crc32
 from collections.abc import Mapping, Sequence

@@ -9,8 +9,6 @@ whose common name is the user. `node.request` logs in with the administrator's c
 always works.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import hmac

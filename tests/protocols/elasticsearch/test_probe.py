@@ -1,8 +1,6 @@
 """Tests of the Elasticsearch probe with scripted servers: logins, rare errors and invalid
 replies."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

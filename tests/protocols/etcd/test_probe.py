@@ -3,8 +3,6 @@
 The folder `real` has the tests with real members and clusters.
 """
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 
 import pytest

@@ -8,8 +8,6 @@ The server repeats the last reply for all further requests. A reply is a functio
 `Session`. With `Session.raw`, it can send any bytes, even those that h2 would refuse to send.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

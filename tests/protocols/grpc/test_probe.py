@@ -4,8 +4,6 @@ errors.
 The folder `real` has the tests with a real server.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of `#expect-header=` and `#matches=`."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.attempts import Ask

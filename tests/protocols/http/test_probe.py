@@ -1,7 +1,5 @@
 """Tests of `http:` and `https:` with scripted responses, nginx and an ASGI application."""
 
-from __future__ import annotations
-
 import base64
 import os
 import time

@@ -3,8 +3,6 @@
 The replies are those of InfluxDB 1.8 to 3. The folder `real` has the tests with a real server.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A scripted broker, and the parts of its replies."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping, Sequence
 

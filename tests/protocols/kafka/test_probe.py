@@ -1,7 +1,5 @@
 """Tests of the Kafka probe with scripted brokers, whose replies are old, rare or invalid."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Fixtures for the tests of `kube:` targets."""
 
-from __future__ import annotations
-
 from tests.kubernetes.scripted import _fresh, api, config, tls_api
 
 __all__ = ["_fresh", "api", "config", "tls_api"]

@@ -1,7 +1,5 @@
 """The commands of kubectl in `docs/schemes/kube.md`, each with the target next to it."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests of the options of `kube:` targets: errors, names, and comparisons of fields."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

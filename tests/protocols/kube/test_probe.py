@@ -3,8 +3,6 @@
 `tests/cluster/test_kube.py` has similar tests with a real API server.
 """
 
-from __future__ import annotations
-
 import shlex
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the watch on a `kube:` target: how it continues, restarts and ends."""
 
-from __future__ import annotations
-
 import queue
 import time
 import tracemalloc

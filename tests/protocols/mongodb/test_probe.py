@@ -4,8 +4,6 @@ The tests with real servers are in `real/`, those with scripted members of repli
 `test_states.py`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import struct
 from typing import Any

@@ -1,8 +1,6 @@
 """`mongodb+srv:` finds its hosts in DNS. PyMongo must find the same hosts, and refuse the same
 records."""
 
-from __future__ import annotations
-
 import dns.resolver
 import pytest
 from pymongo.errors import ConfigurationError

@@ -5,8 +5,6 @@ PyMongo must agree with the verdicts. This shows that the probe understands the 
 driver does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from unittest import mock
 

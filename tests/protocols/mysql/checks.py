@@ -1,8 +1,6 @@
 """Helpers for the tests of MySQL and MariaDB: accounts, writes by an application, and
 assertions."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from contextlib import closing

@@ -1,7 +1,5 @@
 """A PAM service for MariaDB's logins."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

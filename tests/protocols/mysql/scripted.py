@@ -1,7 +1,5 @@
 """The packets of a scripted server."""
 
-from __future__ import annotations
-
 NONCE = b"0123456789abcdefghij"
 
 

@@ -3,8 +3,6 @@
 The folder `real` has the tests with real servers.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from binascii import b2a_base64

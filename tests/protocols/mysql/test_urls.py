@@ -3,8 +3,6 @@
 `real/test_drivers.py` compares them with the drivers.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.connections.services.mysql import HARMLESS

@@ -4,8 +4,6 @@ demand.
 The folder `real` has the tests with real servers.
 """
 
-from __future__ import annotations
-
 import socket
 from unittest import mock
 

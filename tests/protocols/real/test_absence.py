@@ -3,8 +3,6 @@
 Somebody who waits for the old primary to go, and then starts the new one, would otherwise have two.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

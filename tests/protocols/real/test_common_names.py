@@ -6,8 +6,6 @@ each protocol do, so these tests ask the clients themselves. `mysql/real/test_lo
 test for MySQL.
 """
 
-from __future__ import annotations
-
 import contextlib
 import queue
 import ssl

@@ -1,7 +1,5 @@
 """The documented target for a model, with a real Ollama."""
 
-from __future__ import annotations
-
 import struct
 import subprocess
 from pathlib import Path

@@ -4,8 +4,6 @@ They test the examples in the documentation, and the targets that the gate sugge
 services.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -3,8 +3,6 @@
 It must not open before all drivers work. `make bench` runs twenty rounds.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -6,8 +6,6 @@ Each test takes a line from the page, replaces the addresses in it, and runs bot
 The lines for Kubernetes are in `tests/cluster`.
 """
 
-from __future__ import annotations
-
 import socket
 import sys
 from collections.abc import Iterator

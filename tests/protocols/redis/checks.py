@@ -1,7 +1,5 @@
 """What the driver and the documentation say about a real server."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A server that sends scripted replies."""
 
-from __future__ import annotations
-
 from harness.sockets import Behaviour, Connection
 
 

@@ -1,8 +1,6 @@
 """Tests of `redis:` with scripted servers: messages, other versions and products, and errors in
 targets."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The URLs of Redis clients become targets that require the same."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.connections.services.redis import HARMLESS

@@ -1,8 +1,6 @@
 """Tests of the S3 probe with scripted servers: signatures, regions, and errors that no test server
 sends."""
 
-from __future__ import annotations
-
 import time
 from types import SimpleNamespace
 

@@ -3,8 +3,6 @@
 The folder `real` has the tests with a real server.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from harness.attempts import Ask

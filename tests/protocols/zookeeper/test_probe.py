@@ -1,7 +1,5 @@
 """Tests of `zookeeper:` with scripted servers: unusual replies, and errors in targets."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

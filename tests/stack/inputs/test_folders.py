@@ -1,7 +1,5 @@
 """The stacks in folders, and the inputs that other tools must render first."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Lists arrive in pages if we can be sure of their path, and each failure has its own remedy."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Reading single files."""
 
-from __future__ import annotations
-
 import json
 import re
 

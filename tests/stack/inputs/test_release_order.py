@@ -1,7 +1,5 @@
 """Rendered objects show the order of Helm, Flux and Argo CD in their metadata."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import (

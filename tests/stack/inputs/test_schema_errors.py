@@ -1,7 +1,5 @@
 """How the commands report fields of the wrong type."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import Json, service, with_pod, workload

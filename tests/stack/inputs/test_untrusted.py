@@ -1,7 +1,5 @@
 """A hostile repository reaches neither other files nor the commands of a CI system."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

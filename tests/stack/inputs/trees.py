@@ -1,7 +1,5 @@
 """Write small repositories to the current folder."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The Services, Secrets and pods that CloudNativePG will create, and those of other operators."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -1,7 +1,5 @@
 """A field of the wrong type is reported, and hides nothing else."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import Json, with_pod, workload

@@ -1,7 +1,5 @@
 """`why` reads what a real gate writes, in each of its formats."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

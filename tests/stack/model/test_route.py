@@ -1,7 +1,5 @@
 """Where a connection goes, for all commands."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import Json, graph_of, headless, service, three, with_pod, workload

@@ -1,7 +1,5 @@
 """A further kind of workload needs only its row. These tests add OpenKruise's CloneSet."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

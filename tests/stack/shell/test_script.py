@@ -1,7 +1,5 @@
 """Which waits the walk through a script finds."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.shell.script import commands_of

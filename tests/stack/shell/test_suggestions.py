@@ -1,7 +1,5 @@
 """The targets that a message suggests in place of a command."""
 
-from __future__ import annotations
-
 import shlex
 
 import pytest

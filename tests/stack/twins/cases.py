@@ -1,7 +1,5 @@
 """The right answers of `precheck why --output json` for the stacks in `stacks.py`."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ the source of Argo CD, Argo Rollouts, cert-manager, CloudNativePG and External S
 of SealedSecrets and HTTPRoutes follow the objects with which Argo CD tests its health checks.
 """
 
-from __future__ import annotations
-
 from tests.stack.snapshot import HOME, Json
 
 ELSEWHERE = "elsewhere"

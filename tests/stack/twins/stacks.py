@@ -4,8 +4,6 @@ All names differ, because the healthy forms share a namespace. They also differ 
 other tests, because `why` can see the Services of all namespaces.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from harness.cluster.helpers import IMAGES, new

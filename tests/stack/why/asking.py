@@ -4,8 +4,6 @@ Tests assert causes, objects and facts, such as names, ports, fields, commands a
 Only `answer/test_wording.py` pins sentences.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

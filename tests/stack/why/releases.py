@@ -1,7 +1,5 @@
 """Add objects of Flux to a snapshot. The reasons and messages are those of its controllers."""
 
-from __future__ import annotations
-
 from service_precheck.stack.model.objects.base import RELEASES
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.situations import ago

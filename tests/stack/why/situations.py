@@ -3,8 +3,6 @@
 Each changes a snapshot of a real cluster.
 """
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """`precheck why` gives the expected answers for the snapshots of all broken stacks."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

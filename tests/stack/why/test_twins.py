@@ -1,7 +1,5 @@
 """`precheck why` explains the snapshots that `tests/cluster/test_why_twins.py` has taken."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.stack.snapshot import Snapshot

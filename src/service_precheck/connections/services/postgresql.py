@@ -142,7 +142,7 @@ def _paired(names: str, ports: str) -> tuple[Host, ...]:
     if len(numbers) != len(hosts):
         advice = "write one port, or one for each host"
         raise invalid("the numbers of hosts and ports differ", advice)
-    return tuple(map(read_host, hosts, numbers))
+    return tuple(map(read_host, hosts, numbers, strict=True))
 
 
 def _take_role(given: Parameters, *, has_user: bool) -> str:

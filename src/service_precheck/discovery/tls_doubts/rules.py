@@ -98,7 +98,7 @@ def _may_demand_more(
     varied = mentions.with_variant(variant)
     try:
         other = _without_variants(varied, key, is_named=is_named)
-    except (Skip, UsageError):
+    except Skip, UsageError:
         return True
     is_same = _security_of(other) == _security_of(server)
     changed = () if is_same else varied.of_server(other)

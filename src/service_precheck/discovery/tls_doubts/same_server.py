@@ -46,7 +46,7 @@ class Mention(NamedTuple):
         """The first label of each host."""
         return {first_label(host) for host, _ in self.places}
 
-    def has_same_server(self, other: "Mention") -> bool:
+    def has_same_server(self, other: Mention) -> bool:
         """Return True if both may lead to one server."""
         if self.places & other.places:
             return True
@@ -91,7 +91,7 @@ class Mentions:
             return []
         try:
             return self.of_server(self.server_in(key_named(name)))
-        except (Skip, UsageError):
+        except Skip, UsageError:
             connections = [_in_longer_value(address, self._values[name]) for address in addresses]
             return self.of_server(Server(name, addresses, connections))
 
@@ -117,7 +117,7 @@ class Mentions:
         """The further settings that the application may apply."""
         return list(variants_in(self.index.settings))
 
-    def with_variant(self, variant: Variant) -> "Mentions":
+    def with_variant(self, variant: Variant) -> Mentions:
         """Return the connections of an application that applies a variant."""
         if variant not in self._with_variants:
             settings = applied(variant, self.index)

@@ -111,7 +111,7 @@ def _in_json(name: str, text: str) -> Iterator[Variant]:
     as_json = re.sub(rf"\b({'|'.join(_FROM_PYTHON)})\b", lambda word: _FROM_PYTHON[word[0]], text)
     try:
         values = flattened(jsonc.read(as_json))
-    except (InvalidText, RecursionError):
+    except InvalidText, RecursionError:
         # A template may still demand TLS from each kind of server that it names.
         if re.search("(?i)ssl|tls", text):
             yield Variant(name, {}, kinds_in(f"{name} {text}"))

@@ -4,8 +4,6 @@ Our probes explain a failure much better than an exception's type does. But a dr
 of its settings from elsewhere, or treat certificates differently. Then Django itself connects.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager

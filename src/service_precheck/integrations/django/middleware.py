@@ -1,7 +1,5 @@
 """Counts requests. This needs a middleware, because Django's signals lack the response's status."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, ClassVar
 

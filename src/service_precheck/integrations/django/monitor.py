@@ -1,7 +1,5 @@
 """`health`, the monitor of the Django project. It reads the settings when it is first used."""
 
-from __future__ import annotations
-
 import os
 
 from django.db import connections

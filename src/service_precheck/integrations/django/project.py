@@ -1,7 +1,5 @@
 """Combines the project's backends with the setting PRECHECK."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

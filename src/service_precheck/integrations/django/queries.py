@@ -1,7 +1,5 @@
 """Records the application's queries. See "Database instrumentation" in Django's documentation."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """The connections for the entries of CACHES, and for Celery's broker."""
 
-from __future__ import annotations
-
 import os
 import re
 import ssl

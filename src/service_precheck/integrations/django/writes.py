@@ -3,8 +3,6 @@
 Such a backend is still ready, because a worker may have to drain a full queue.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

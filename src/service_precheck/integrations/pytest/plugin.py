@@ -1,7 +1,5 @@
 """The plugin's hooks. Every pytest run loads this module, so it imports nothing else of ours."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Sequence

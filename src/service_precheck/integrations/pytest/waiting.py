@@ -5,8 +5,6 @@ as JSON: the failure's text, or "" if the target is ready. With another timeout,
 of a variable, the target has another file.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -176,7 +176,7 @@ class _Query:
         """Return the answer in the next packet, or None if it is invalid or the server failed."""
         try:
             answer = message.decode(pending.sock.recv(65535), pending.ident, self.name, self.rtype)
-        except (message.BadMessage, BlockingIOError):
+        except message.BadMessage, BlockingIOError:
             return None
         except OSError as error:
             self.failed[pending.server] = _explain(error)

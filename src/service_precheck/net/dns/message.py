@@ -122,7 +122,7 @@ def decode(wire: bytes, ident: int, name: str, rtype: int) -> Answer:
     """
     try:
         return _decode(wire, ident, name.rstrip(".").lower(), rtype)
-    except (IndexError, struct.error):
+    except IndexError, struct.error:
         raise BadMessage("the message is incomplete") from None
 
 

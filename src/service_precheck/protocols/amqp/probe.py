@@ -133,7 +133,7 @@ def _check(target: Target, client: Client, password: str, vhost: str) -> Verdict
     try:
         for kind in (QUEUE, EXCHANGE):
             proofs += [_find(client, kind.name, name, opened) for name in target[kind]]
-    except (NotReady, ServerError):
+    except NotReady, ServerError:
         _close_quietly(client)
         raise
     alarm = _leave(client, broker)

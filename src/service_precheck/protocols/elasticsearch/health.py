@@ -135,7 +135,7 @@ def check_write_blocks(client: Client) -> None:
     fields = f"blocks.global,blocks.indices.*.{DISK_FULL}.retryable"
     try:
         state = client.get(f"/_cluster/state/blocks?filter_path={fields}", MAX_STATE_BYTES)
-    except (ServerError, NotReady):
+    except ServerError, NotReady:
         return
     if blocks := printable(", ".join(_blocks_of_cluster(state)), 200):
         raise blocked(Cause.READ_ONLY, f"{client.peer}: writes are blocked: {blocks}")

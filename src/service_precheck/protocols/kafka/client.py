@@ -6,7 +6,7 @@ connection.
 """
 
 from collections.abc import Callable, Iterable
-from typing import Self, TypeVar
+from typing import Self
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -16,8 +16,6 @@ from service_precheck.net.stream import Stream
 
 from . import messages
 from .messages import Api, ErrorCode
-
-T = TypeVar("T")
 
 CLIENT = "service-precheck"
 # The most bytes that a reply may have. This is enough for the metadata of about 20,000 partitions.
@@ -49,7 +47,7 @@ class Client:
     def __exit__(self, *_: object) -> None:
         self.stream.close()
 
-    def request(
+    def request[T](
         self, api: Api, body: bytes, read: Callable[[fields.Reader], T], version: int | None = None
     ) -> T:
         """Send a request, and return the reply as the function `read` parses it."""

@@ -20,7 +20,7 @@ def with_age(verdict: Verdict, job: Json) -> Verdict:
     """Add when a job has ended. An old one may belong to an earlier release."""
     try:
         ended = datetime.fromisoformat(text(job, "status", "completionTime")).timestamp()
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return verdict
     # The monitor keeps this verdict, so "ago" would become wrong.
     age = f"it ended {duration(time.time() - ended)} before this check"

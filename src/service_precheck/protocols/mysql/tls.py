@@ -86,7 +86,7 @@ def _ending_with_login(server: Client) -> Iterator[None]:
         raise
 
 
-def _verify(verifier: "TlsClient", chain: tuple[bytes, ...]) -> None:
+def _verify(verifier: TlsClient, chain: tuple[bytes, ...]) -> None:
     """Let `verifier` check certificates in DER format, the server's own first. Raises NotReady."""
     verifier.shake_hands()
     cipher = _RSA_CIPHER

@@ -97,6 +97,6 @@ def _progress(client: Client) -> str:
     stream.deadline = min(stream.deadline, clock.monotonic() + _PROGRESS_TIMEOUT_SECONDS)
     try:
         progress = Info(client.text("INFO")).progress()
-    except (NotReady, ServerError):
+    except NotReady, ServerError:
         return ""
     return f" ({progress})" if progress else ""

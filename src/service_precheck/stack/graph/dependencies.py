@@ -1,7 +1,5 @@
 """Merge the edges of a stack into dependencies."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

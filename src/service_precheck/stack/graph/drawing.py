@@ -1,7 +1,5 @@
 """Show the dependencies of stacks as a diagram."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.catalogue.rows import Category

@@ -1,7 +1,5 @@
 """The content that all formats share: the dependencies, and the waves of the start."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from graphlib import TopologicalSorter

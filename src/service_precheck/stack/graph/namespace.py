@@ -1,7 +1,5 @@
 """Guess the namespace of objects that name none. Helm often renders it into only some of them."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from service_precheck.stack.model.names.hosts import place_of

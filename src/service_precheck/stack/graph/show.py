@@ -1,7 +1,5 @@
 """Show the dependencies of stacks as text or as JSON."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Read the stack in a cluster, for `lint` and `graph`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 

@@ -1,7 +1,5 @@
 """Tell environments apart: two files that define the same object cannot run together."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Read the documents of Kubernetes objects from files, folders and standard input."""
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -170,7 +168,7 @@ def _looks_like_manifest(source: str) -> bool:
     """Return False for the files of other tools, which need not even be valid."""
     try:
         return not part(json.loads(source)).keys().isdisjoint(("apiVersion", "kind"))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return bool(_MANIFEST.search(source))
 
 

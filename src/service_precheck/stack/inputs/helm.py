@@ -5,8 +5,6 @@ first part is the name of the chart, which may differ from that of the chart's f
 the output do not correspond to those of the template.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from dataclasses import dataclass
@@ -50,7 +48,7 @@ class Chart:
         """Return the chart in a folder. Raises UsageError."""
         try:
             ((fields, _),) = load(decoded(Path(folder, "Chart.yaml").read_bytes()))
-        except (OSError, ValueError, InvalidText):
+        except OSError, ValueError, InvalidText:
             problem = "the folder of --chart has no readable Chart.yaml"
             advice = "name the folder that you pass to helm template"
             raise invalid(problem, advice, given=mask(folder)) from None

@@ -1,7 +1,5 @@
 """Run the kubectl on the PATH. It brings the user's credentials, proxies and contexts with it."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -13,8 +13,6 @@ With `--raw`, we must know the list's path. In these cases, we leave the whole l
 - We run in a pod, and neither the user nor the context names a namespace.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

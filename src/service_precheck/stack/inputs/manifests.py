@@ -1,7 +1,5 @@
 """Turn files and folders with plain manifests into stacks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -5,8 +5,6 @@ Any other schema error is a warning, because a script may replace the value befo
 file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The parts of the input that could not be read."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, auto
 

@@ -1,7 +1,5 @@
 """Find waits that block each other."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The rules of `precheck lint`, and the errors that they find."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Find errors in dependencies on objects: `kube:` targets, `workloadRef` and `dependsOn`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.core.errors import similar

@@ -1,7 +1,5 @@
 """Count the pods that workloads will have, and describe those that start none."""
 
-from __future__ import annotations
-
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.objects.autoscalers import Autoscaler
 from service_precheck.stack.model.objects.networking import Service

@@ -1,7 +1,5 @@
 """Apply all rules to a stack."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

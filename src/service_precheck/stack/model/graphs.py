@@ -1,14 +1,9 @@
 """Searches in directed graphs that graphlib lacks. Each takes linear time, without recursion."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
-from typing import TypeVar
-
-Vertex = TypeVar("Vertex", bound=Hashable)
 
 
-def reachable(
+def reachable[Vertex: Hashable](
     start: Vertex, successors: Callable[[Vertex], Iterable[Vertex | None]]
 ) -> set[Vertex]:
     """Return the vertices that one or more edges lead to. None is an edge that leads nowhere."""
@@ -20,7 +15,7 @@ def reachable(
     return found
 
 
-def with_edges(
+def with_edges[Vertex: Hashable](
     graph: Mapping[Vertex, Iterable[Vertex]], edges: Iterable[tuple[Vertex, Vertex]]
 ) -> dict[Vertex, list[Vertex]]:
     """Return a copy of a graph with further edges between its vertices."""
@@ -30,7 +25,7 @@ def with_edges(
     return extended
 
 
-def components(graph: dict[Vertex, list[Vertex]]) -> dict[Vertex, Vertex]:
+def components[Vertex: Hashable](graph: dict[Vertex, list[Vertex]]) -> dict[Vertex, Vertex]:
     """Return one member of each vertex's strongly connected component (Kosaraju's algorithm)."""
     backwards = ((end, start) for start, ends in graph.items() for end in ends)
     transposed = with_edges(dict.fromkeys(graph, ()), backwards)
@@ -38,7 +33,7 @@ def components(graph: dict[Vertex, list[Vertex]]) -> dict[Vertex, Vertex]:
     return dict(_postorder(transposed, reversed(finished)))
 
 
-def _postorder(
+def _postorder[Vertex: Hashable](
     graph: dict[Vertex, list[Vertex]], roots: Iterable[Vertex]
 ) -> Iterator[tuple[Vertex, Vertex]]:
     """Yield each vertex when a depth-first search leaves it, with the root of that search."""

@@ -3,8 +3,6 @@
 A variable whose value is unknown stays `${NAME}`, so a text with a `$` is not fully known.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field

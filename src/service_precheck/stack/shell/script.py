@@ -4,8 +4,6 @@ The walk follows called functions, `for` lists, variables and other shells. It t
 and passes through a `while` loop once.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -105,7 +103,7 @@ def commands_of(
     walk = _Walk(dict(variables or {}), dict(files or {}), may_be_set)
     try:
         walk.run(list(words), Context())
-    except (TooComplex, RecursionError):
+    except TooComplex, RecursionError:
         walk.commands.append(UNREAD)
     return walk.commands
 

@@ -4,8 +4,6 @@ A suggestion names what it leaves out, but need not be equivalent. It repeats on
 command whose meaning is known, because any other may be a secret.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Parse shell with tree-sitter-bash, and work around the gaps in its grammar."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterator

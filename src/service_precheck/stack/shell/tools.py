@@ -1,7 +1,5 @@
 """The clients and waiters that the reader knows. To add one, add a row to `TOOLS`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

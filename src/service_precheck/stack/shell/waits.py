@@ -1,7 +1,5 @@
 """Find out what a command waits for, from its row in the table of tools."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping, Sequence

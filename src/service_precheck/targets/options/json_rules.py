@@ -136,7 +136,7 @@ def values(
         for rule in rules:
             try:
                 value = rule.look(root)
-            except (KeyError, IndexError):
+            except KeyError, IndexError:
                 # A missing value meets no rule. It refutes only the rules that null refutes.
                 is_refuted = rule.accepts(0 if rule.counts else None) is False
                 found.append((rule, None, False if is_refuted else None))

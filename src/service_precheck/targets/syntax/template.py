@@ -137,7 +137,7 @@ class GroupTemplate(NamedTuple):
     written: str
     kind: GroupKind
     number: Phrase
-    members: tuple["Template", ...]
+    members: tuple[Template, ...]
     options: tuple[OptionTemplate, ...]
 
 

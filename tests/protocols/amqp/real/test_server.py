@@ -4,8 +4,6 @@ A target must be ready exactly when the driver pika works. The tests also count 
 messages and log lines that the probe causes.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 from collections.abc import Callable, Iterator

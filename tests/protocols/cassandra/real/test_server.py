@@ -3,8 +3,6 @@
 A target must be ready exactly when the driver cassandra-driver can do the same with the same login.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The driver opensearch-py must get the same results. The tests also show what the
 each attempt, and which attempts count as failed logins.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import logging

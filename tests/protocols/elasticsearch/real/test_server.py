@@ -3,8 +3,6 @@
 A target must be ready exactly when the driver opensearch-py works.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 from collections.abc import Callable, Iterator

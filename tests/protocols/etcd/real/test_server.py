@@ -3,8 +3,6 @@
 The verdicts must agree with etcdctl.
 """
 
-from __future__ import annotations
-
 import re
 import signal
 from collections.abc import Callable, Iterator

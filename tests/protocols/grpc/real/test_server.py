@@ -3,8 +3,6 @@
 The verdicts must agree with grpcio's client.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -3,8 +3,6 @@
 The probe is ready only if the server accepts a write.
 """
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable, Iterator
 

@@ -4,8 +4,6 @@ gate waits.
 A topic must be ready exactly when the driver kafka-python can write to it.
 """
 
-from __future__ import annotations
-
 import re
 import signal
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Tests of `mongodb:` with a real standalone server. PyMongo must agree with the verdicts."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of `mongodb:` with real replica sets and a router. PyMongo must agree with the verdicts."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import subprocess

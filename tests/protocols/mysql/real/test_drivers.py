@@ -1,7 +1,5 @@
 """The gate opens for a driver's URL exactly when the driver itself can use the database."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the option `galera`, with a cluster of one node and a cluster of three."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterator
 from contextlib import closing

@@ -6,8 +6,6 @@ For each address, a server counts the connections that end without a login. Afte
 server blocks only remote addresses that have a host name.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from functools import partial

@@ -3,8 +3,6 @@
 PyMySQL must get the same results.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Columns, privileges, and where the gate looks for migrations. PyMySQL must agree."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 

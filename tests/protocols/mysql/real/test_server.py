@@ -3,8 +3,6 @@
 A target must be ready exactly when an application that uses PyMySQL can use the server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from pathlib import Path

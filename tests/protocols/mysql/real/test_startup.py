@@ -6,8 +6,6 @@ The tests print the delay between PyMySQL's first success and the opening of the
 measures it.
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable, Iterator
 from contextlib import closing

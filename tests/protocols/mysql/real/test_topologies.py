@@ -1,8 +1,6 @@
 """Tests with a primary of MySQL or MariaDB and its replicas, including the promotion of a
 replica."""
 
-from __future__ import annotations
-
 import contextlib
 import select
 import socket

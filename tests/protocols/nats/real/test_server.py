@@ -54,7 +54,7 @@ def works(url: str, action: Action | None = None) -> bool:
 
     try:
         asyncio.run(run())
-    except (OSError, nats.errors.Error):
+    except OSError, nats.errors.Error:
         return False
     return True
 
@@ -107,7 +107,7 @@ class Key:
         data += binascii.crc_hqx(data, 0).to_bytes(2, "little")
         return base64.b32encode(data).decode().rstrip("=")
 
-    def issue(self, subject: "Key", **claims: object) -> str:
+    def issue(self, subject: Key, **claims: object) -> str:
         """Return a JWT for another key."""
         header = {"typ": "JWT", "alg": "ed25519-nkey"}
         body = {"iss": self.public, "sub": subject.public, "nats": {"version": 2, **claims}}

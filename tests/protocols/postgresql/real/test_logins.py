@@ -1,7 +1,5 @@
 """Tests of logins, TLS and pg_hba.conf. A target must be ready exactly when psycopg can log in."""
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import subprocess

@@ -1,8 +1,6 @@
 """Tests of the PostgreSQL probe with pgbouncer, which accepts logins even if the server behind it
 is down."""
 
-from __future__ import annotations
-
 import contextlib
 import subprocess
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ The probe logs in as a user whose only privilege is the role pg_read_all_stats, 
 it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 

@@ -1,7 +1,5 @@
 """Columns, privileges, extensions, and where the gate looks for migrations. psycopg must agree."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -4,8 +4,6 @@ the log.
 psycopg must get the same results.
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 import subprocess

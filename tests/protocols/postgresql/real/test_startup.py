@@ -1,7 +1,5 @@
 """Tests of a gate that waits while PostgreSQL starts, recovers, restarts, shuts down or hangs."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 

@@ -1,8 +1,6 @@
 """Tests of `redis:` and `rediss:` with single Redis and Valkey servers. redis-py must agree with
 the verdicts."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Tests of `redis:` with replicas, sentinels and clusters. redis-py must get the same results."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable, Iterator
@@ -409,7 +407,7 @@ def cluster_works(nodes: list[Redis]) -> Callable[[], bool]:
             with RedisCluster("127.0.0.1", nodes[0].port, retry=Retry(NoBackoff(), 0)) as client:
                 # The key {3560} belongs to slot 0, and the key {39296} to slot 16383.
                 return bool(client.set("{3560}", "1")) and bool(client.set("{39296}", "1"))
-        except (redis.RedisError, RedisClusterException):
+        except redis.RedisError, RedisClusterException:
             return False
 
     return works

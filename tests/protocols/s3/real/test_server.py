@@ -3,8 +3,6 @@
 A target must be ready exactly when the client `minio` can use the bucket.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import signal

@@ -3,8 +3,6 @@
 The verdicts must agree with Temporal's own client.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections.abc import Callable, Iterator

@@ -3,8 +3,6 @@
 The driver kazoo must get the same results.
 """
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import threading
@@ -54,7 +52,7 @@ def works(where: str) -> bool:
     try:
         with driver(where) as client:
             return client.exists("/") is not None
-    except (KazooException, KazooTimeoutError):
+    except KazooException, KazooTimeoutError:
         return False
 
 

@@ -1,7 +1,5 @@
 """The headline, the counts and the verdict of an answer agree."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Text from the cluster can neither show a secret nor control the answer."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.stack.snapshot import Snapshot

@@ -4,8 +4,6 @@ They check the answers in `wording.md` and in the documentation. With `PRECHECK_
 they renew them.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

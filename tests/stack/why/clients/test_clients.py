@@ -1,8 +1,6 @@
 """An application that fails to connect to a Service gets the same diagnosis as a wait for this
 Service."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

@@ -1,7 +1,5 @@
 """Policies and DNS settings between a client and a ready server."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Names that lead out of the cluster, or only seem to."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.core.causes import Cause

@@ -1,7 +1,5 @@
 """Clients that reach an old revision of their server."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

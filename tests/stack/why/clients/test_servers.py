@@ -1,7 +1,5 @@
 """Ready servers that a client cannot use."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """`why` quotes the lines of a log that matter, without their secrets."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

@@ -1,7 +1,5 @@
 """`why` quotes the level, the message and the error of a line in JSON or logfmt."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Pods that wait for a volume."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

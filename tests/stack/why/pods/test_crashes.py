@@ -1,7 +1,5 @@
 """Containers that exit, or that the kubelet kills."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

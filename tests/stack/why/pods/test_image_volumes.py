@@ -4,8 +4,6 @@ The snapshot is from the test cluster with Debian 12's containerd 1.6. Both of i
 the annotation `file:///app-image/bin/sh`. The image of `typo` does not exist.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

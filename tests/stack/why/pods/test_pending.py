@@ -1,7 +1,5 @@
 """Pods whose containers do not run."""
 
-from __future__ import annotations
-
 import copy
 import re
 

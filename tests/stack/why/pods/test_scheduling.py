@@ -1,7 +1,5 @@
 """Pods that fit on no node."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

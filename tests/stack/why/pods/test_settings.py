@@ -1,7 +1,5 @@
 """The advice names the place where a wrong setting can be changed."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

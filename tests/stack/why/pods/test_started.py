@@ -1,7 +1,5 @@
 """Containers that run, but neither become ready nor end."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

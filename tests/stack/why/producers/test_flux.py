@@ -3,8 +3,6 @@
 In the snapshot all-is-up, everything in the namespace shop is up.
 """
 
-from __future__ import annotations
-
 import re
 
 import pytest

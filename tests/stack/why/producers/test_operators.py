@@ -1,7 +1,5 @@
 """`why` asks operators. The suite `operator` has taken the snapshots of CloudNativePG."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

@@ -1,7 +1,5 @@
 """`why` follows objects to their producers. These tests change the statuses in real snapshots."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

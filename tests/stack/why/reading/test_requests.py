@@ -1,7 +1,5 @@
 """`why` needs few requests, and answers even if some of them fail."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Workloads that wait for each other, or for themselves."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

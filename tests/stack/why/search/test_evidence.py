@@ -1,7 +1,5 @@
 """`why` needs evidence for "up", but raises no false alarm. Each test changes a real snapshot."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

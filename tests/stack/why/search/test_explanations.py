@@ -1,7 +1,5 @@
 """`why` joins causes that are the same, and keeps others apart."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

@@ -1,7 +1,5 @@
 """A question about a server or its Service agrees with the answer for its clients."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

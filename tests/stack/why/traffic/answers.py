@@ -1,7 +1,5 @@
 """Summaries of the answers about Services and routes."""
 
-from __future__ import annotations
-
 from tests.stack.snapshot import Snapshot
 
 

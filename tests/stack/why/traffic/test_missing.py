@@ -1,7 +1,5 @@
 """Services that do not exist, or select no pod."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

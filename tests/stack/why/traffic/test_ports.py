@@ -1,7 +1,5 @@
 """Ports that a Service lacks, or on which nothing listens."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

@@ -1,7 +1,5 @@
 """`why` follows a gate or a monitor that has only the default target."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.builders import pod

@@ -1,7 +1,5 @@
 """`why` follows the addresses of an application, even if its pods are ready."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """`why` weighs the log of a gate against the objects in the cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.core.causes import Cause

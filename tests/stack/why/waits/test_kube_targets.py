@@ -1,7 +1,5 @@
 """Gates that wait for objects of Kubernetes."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

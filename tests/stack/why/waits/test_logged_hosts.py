@@ -1,7 +1,5 @@
 """`why` finds the hosts that an application complains about in its log."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

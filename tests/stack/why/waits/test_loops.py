@@ -1,7 +1,5 @@
 """Scripts that wait in a loop."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

@@ -3,8 +3,6 @@
 `tests/cluster/test_why_helm.py` checks the annotations and conditions with the real Helm.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

@@ -1,7 +1,5 @@
 """`why` follows the log of a monitor whose readiness probe fails."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

@@ -1,7 +1,5 @@
 """Controllers that have not created or replaced all their pods."""
 
-from __future__ import annotations
-
 import copy
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

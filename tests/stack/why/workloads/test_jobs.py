@@ -1,7 +1,5 @@
 """Jobs that are still running."""
 
-from __future__ import annotations
-
 import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

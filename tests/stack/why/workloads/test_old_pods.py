@@ -1,7 +1,5 @@
 """Pods that do not have the newest template."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

@@ -1,7 +1,5 @@
 """`why` explains Argo's Rollouts. The pods are real, but the tests write the statuses."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

@@ -1,7 +1,5 @@
 """`why` follows a webhook to its server. The tests change a real snapshot of this fault."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

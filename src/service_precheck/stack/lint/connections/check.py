@@ -1,7 +1,5 @@
 """Follow each connection of a workload, and choose the rule for the place where it ends."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

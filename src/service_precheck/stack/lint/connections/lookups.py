@@ -1,7 +1,5 @@
 """Find errors in waits that only look up the name of a Service."""
 
-from __future__ import annotations
-
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.lint.replicas import pod_count
 from service_precheck.stack.model.containers.commands import commands_run

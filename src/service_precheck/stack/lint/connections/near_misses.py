@@ -1,7 +1,5 @@
 """Guess which Service a client means, if its host is not the name of any."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Describe a Service that has no pods, or lacks the one that a client names."""
 
-from __future__ import annotations
-
 from service_precheck.stack.lint.findings import Finding, Level, Rule, action_of
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.intent import meant_by

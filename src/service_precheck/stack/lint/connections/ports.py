@@ -1,7 +1,5 @@
 """Describe a port that a Service lacks, or that leads to no container."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.stack.lint.findings import Finding, Level, Rule, action_of, either

@@ -1,7 +1,5 @@
 """Find the reasons why the pods of an annotated workload will not wait as intended."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.arguments import OPEN, WAIT_FOR

@@ -1,7 +1,5 @@
 """Find errors in the arguments and variables of a gate."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.catalogue.lookup import service_named

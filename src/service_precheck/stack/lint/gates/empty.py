@@ -1,7 +1,5 @@
 """Find the gates that exit because `auto` has nothing to check, or that wait for nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.arguments import WAIT_FOR

@@ -1,7 +1,5 @@
 """Prove from the manifests that `auto` will end a gate with status 2."""
 
-from __future__ import annotations
-
 from service_precheck.auto.found_targets import Discovery, discover
 from service_precheck.auto.rejections import errors_in
 from service_precheck.core.errors import InvalidInput

@@ -1,7 +1,5 @@
 """Find the folders that a gate needs at its start, but that none of its mounts can supply."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Find the passwords that Kubernetes or Flux would put into the command line of a gate."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import lru_cache

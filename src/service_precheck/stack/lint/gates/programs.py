@@ -1,7 +1,5 @@
 """Find the programs and extras that a container needs, but that the gate's image lacks."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterator

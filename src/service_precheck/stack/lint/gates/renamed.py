@@ -1,7 +1,5 @@
 """Find a gate that still has the old host of a Service. Its own application is the evidence."""
 
-from __future__ import annotations
-
 from service_precheck.discovery.settings.names import key_named
 from service_precheck.stack.lint.findings import Finding, Level, Rule, action_of, either
 from service_precheck.stack.model.containers.gates import has_gate_image

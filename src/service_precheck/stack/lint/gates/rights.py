@@ -1,7 +1,5 @@
 """Find out whether the manifests let a gate read the objects that its `kube:` targets need."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from itertools import product

@@ -1,7 +1,5 @@
 """Find the ConfigMaps, Secrets and keys that a waiting container needs, but the manifests lack."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

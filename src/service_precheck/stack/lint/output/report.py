@@ -1,7 +1,5 @@
 """Merge the findings of the stacks of one input."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass

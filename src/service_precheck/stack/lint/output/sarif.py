@@ -3,8 +3,6 @@
 See https://docs.oasis-open.org/sarif/sarif/v2.1.0/sarif-v2.1.0.html.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

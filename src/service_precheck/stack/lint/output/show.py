@@ -1,7 +1,5 @@
 """Show the results of lint as text or JSON."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """List the waits that lint could not check."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Warn about a wait for a Job. A Job belongs to one release, but pods start at any time."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

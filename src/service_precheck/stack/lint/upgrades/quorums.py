@@ -1,7 +1,5 @@
 """Warn about a wait for every member of a cluster that works as long as a majority does."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Find the targets without which a long-running workload never gets a new pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

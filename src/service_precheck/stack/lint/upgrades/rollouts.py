@@ -1,7 +1,5 @@
 """Warn about a wait for all pods of a workload, which lasts as long as an upgrade is stuck."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.kubernetes.kinds import split_kind

@@ -1,7 +1,5 @@
 """Merge the unsafe waits of a workload into one warning for each rule."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

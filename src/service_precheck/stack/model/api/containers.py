@@ -1,7 +1,5 @@
 """A container and its status. See "Pod" in Kubernetes's API reference."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from .conversion import Fields, Timestamp

@@ -3,8 +3,6 @@
 msgspec converts a valid value at once. Only if it refuses one, we go through its parts.
 """
 
-from __future__ import annotations
-
 import functools
 import re
 from collections.abc import Mapping
@@ -13,13 +11,11 @@ from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
 from types import NoneType, UnionType
-from typing import TypeVar, cast, get_args, get_origin
+from typing import cast, get_args, get_origin
 
 import msgspec
 
 from service_precheck.kubernetes.objects import Json
-
-Value = TypeVar("Value")
 
 # A variable, a template, a directive such as `$patch`, or a value that SOPS has encrypted.
 _PLACEHOLDER = re.compile(r"\W*(\$|\{\{|ENC\[)")
@@ -78,7 +74,7 @@ _EXPECTED: dict[object, Expected] = {
 }
 
 
-def convert(
+def convert[Value](
     value: object, wanted: type[Value], path: str, schema_errors: list[SchemaError]
 ) -> Value | None:
     """Return a JSON value as the wanted type, or None if it is null, a placeholder or wrong.
@@ -89,7 +85,7 @@ def convert(
         return None
     try:
         return msgspec.convert(value, wanted, dec_hook=_timestamp)
-    except (msgspec.ValidationError, UnicodeError):
+    except msgspec.ValidationError, UnicodeError:
         return cast("Value | None", _by_parts(value, _first_choice(wanted), path, schema_errors))
 
 

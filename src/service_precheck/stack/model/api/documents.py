@@ -1,14 +1,12 @@
 """A manifest as the inputs deliver it: plain JSON, with its origin."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 
 from service_precheck.kubernetes.objects import Json, part, text
 
-from .conversion import Fields, SchemaError, Value, convert
+from .conversion import Fields, SchemaError, convert
 from .meta import Reference
 
 
@@ -59,7 +57,7 @@ class Document:
         """The reference to the object."""
         return Reference.of(self.api_version, self.kind, self.namespace, self.name)
 
-    def read(
+    def read[Value](
         self, wanted: type[Value], path: Sequence[str], schema_errors: list[SchemaError]
     ) -> Value:
         """Return the field at a path as a type, or an empty value. Record its schema errors."""

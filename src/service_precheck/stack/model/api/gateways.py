@@ -1,7 +1,5 @@
 """HTTPRoutes and GRPCRoutes, as in the reference of the Gateway API."""
 
-from __future__ import annotations
-
 from .conversion import Fields
 from .meta import Condition, Reference
 

@@ -3,8 +3,6 @@
 tests/cluster/test_policy.py compares each prediction with the result of a real API server.
 """
 
-from __future__ import annotations
-
 import re
 from posixpath import basename
 

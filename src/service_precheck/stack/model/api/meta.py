@@ -1,7 +1,5 @@
 """The fields that all kinds share. See "Common Definitions" in Kubernetes's API reference."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Services, Ingresses and NetworkPolicies, as in Kubernetes's API reference."""
 
-from __future__ import annotations
-
 import msgspec
 
 from .conversion import Fields

@@ -1,7 +1,5 @@
 """A pod and its template. See "Pod" in Kubernetes's API reference."""
 
-from __future__ import annotations
-
 import msgspec
 
 from .containers import Container, ContainerStatus

@@ -1,7 +1,5 @@
 """Variables and volumes, and the ConfigMaps and Secrets that they refer to."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum

@@ -3,8 +3,6 @@
 See "Workload Resources" in Kubernetes's API reference, and Argo's "Rollout Specification".
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from .conversion import Fields, Timestamp

@@ -1,7 +1,5 @@
 """Find the commands that a container runs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import replace

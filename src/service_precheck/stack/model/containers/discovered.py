@@ -1,7 +1,5 @@
 """Run discovery for a gate, as far as the manifests show the container's settings."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

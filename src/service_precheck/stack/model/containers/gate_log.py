@@ -193,7 +193,7 @@ def _name(words: str, fields: dict[str, str]) -> str:
 def _of_event(row: str) -> Iterator[GateLine]:
     try:
         event = convert(json.loads(row), _JsonEvent, "", []) or _JsonEvent()
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return
     states = event.blocking if event.ready is None else (event,)
     for state in states:

@@ -1,7 +1,5 @@
 """Read the arguments and variables of a gate, as far as the manifests show them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

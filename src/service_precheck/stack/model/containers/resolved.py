@@ -3,8 +3,6 @@
 Values from objects that are not in the stack are unknown. Of a Secret, only addresses are known.
 """
 
-from __future__ import annotations
-
 import re
 from collections import ChainMap
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ A password can look like anything. So a host counts only if the whole value has 
 or if it is the name of a Service, which the manifests show anyway.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ YAML, JSON, INI, XML, connection strings and command lines have enough in common
 its values, and related keys share a block. Each pattern here takes linear time.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping

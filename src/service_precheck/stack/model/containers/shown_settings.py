@@ -4,8 +4,6 @@
 "`auto` finds no server". So it keeps track of each value that the manifests hide.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 

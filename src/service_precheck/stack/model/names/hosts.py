@@ -3,8 +3,6 @@
 See "DNS for Services and Pods" in the Kubernetes documentation.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

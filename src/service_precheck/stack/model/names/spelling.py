@@ -1,7 +1,5 @@
 """Find the objects with a similar name, in a time that does not depend on the stack's size."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from functools import lru_cache
 from heapq import nlargest

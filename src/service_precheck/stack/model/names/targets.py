@@ -1,7 +1,5 @@
 """Find out which object a target names."""
 
-from __future__ import annotations
-
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.api.meta import Reference

@@ -1,7 +1,5 @@
 """Find the addresses of servers in the settings of a workload."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Who needs whom in a stack, and how we know."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """How we know of a dependency."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 

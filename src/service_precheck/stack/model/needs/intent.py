@@ -1,7 +1,5 @@
 """Guess which workload a Service without pods is meant for."""
 
-from __future__ import annotations
-
 from service_precheck.core.errors import similar
 from service_precheck.stack.model.names.spelling import WORKLOAD, lookalikes
 from service_precheck.stack.model.names.targets import named_by

@@ -1,7 +1,5 @@
 """Match the hosts and objects in other people's commands and variables with those of a stack."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Recognize the Jobs that migrate a database, and the gates that wait for their result."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Build the command that lets a gate read the objects of its `kube:` targets."""
 
-from __future__ import annotations
-
 import shlex
 from collections import defaultdict
 

@@ -1,7 +1,5 @@
 """Tell what kind of server an edge leads to."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from service_precheck.catalogue.lookup import (

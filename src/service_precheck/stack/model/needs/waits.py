@@ -4,8 +4,6 @@ A gate names its targets. Other people's containers wait in shell loops and prog
 looks for hosts in their commands and variables, and judges whether they really wait for them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The objects that change the number of a workload's pods."""
 
-from __future__ import annotations
-
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import ObjectReference
 

@@ -1,7 +1,5 @@
 """What all objects of Kubernetes have in common."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import cached_property
@@ -13,7 +11,7 @@ from service_precheck.kubernetes.objects import Json
 from service_precheck.kubernetes.rules import judge
 from service_precheck.protocols.kube.fields import compare_fields
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.model.api.conversion import SchemaError, Value
+from service_precheck.stack.model.api.conversion import SchemaError
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Condition, ObjectMeta, Reference
 
@@ -45,13 +43,13 @@ class Object:
         self.schema_errors: list[SchemaError] = []
         self.metadata = self._read(ObjectMeta, "metadata")
 
-    def _read(self, wanted: type[Value], *path: str) -> Value:
+    def _read[Value](self, wanted: type[Value], *path: str) -> Value:
         """Return a field whose type the kind's API defines."""
         if self.expected_from:
             return self._try_to_read(wanted, *path)
         return self._document.read(wanted, path, self.schema_errors)
 
-    def _try_to_read(self, wanted: type[Value], *path: str) -> Value:
+    def _try_to_read[Value](self, wanted: type[Value], *path: str) -> Value:
         """Return a field that most kinds share. A custom kind may give it another type."""
         return self._document.read(wanted, path, [])
 

@@ -3,8 +3,6 @@
 See pkg/specs in github.com/cloudnative-pg/cloudnative-pg. We predict no other operator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 import msgspec

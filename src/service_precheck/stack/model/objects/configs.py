@@ -1,7 +1,5 @@
 """ConfigMaps and Secrets."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Mapping
 from functools import cached_property

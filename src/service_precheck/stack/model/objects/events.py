@@ -1,7 +1,5 @@
 """What the controllers and kubelets of a cluster report."""
 
-from __future__ import annotations
-
 from service_precheck.stack.model.api.conversion import Fields, Timestamp
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import ObjectReference

@@ -1,7 +1,5 @@
 """The objects that lead traffic to pods, or keep it away."""
 
-from __future__ import annotations
-
 from functools import cached_property
 
 from service_precheck.stack.model.api.documents import Document

@@ -1,7 +1,5 @@
 """Turn a document into the typed object for its kind."""
 
-from __future__ import annotations
-
 import re
 
 from service_precheck.stack.model.api.documents import Document

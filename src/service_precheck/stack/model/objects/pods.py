@@ -1,7 +1,5 @@
 """A pod, in a manifest or in a cluster, and its storage. Times are in seconds since 1970."""
 
-from __future__ import annotations
-
 from functools import cached_property
 
 from service_precheck.stack.model.api.documents import Document

@@ -1,7 +1,5 @@
 """The objects that give permissions to service accounts."""
 
-from __future__ import annotations
-
 from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import ObjectReference

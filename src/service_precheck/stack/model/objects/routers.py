@@ -1,7 +1,5 @@
 """The objects that send requests to Services: Ingresses, and the routes of the Gateway API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -1,11 +1,9 @@
 """The objects that run together in one cluster."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable
 from functools import cached_property, wraps
-from typing import TypeVar, cast
+from typing import cast
 
 from service_precheck.stack.model.api.meta import Labels, Reference
 
@@ -15,9 +13,6 @@ from .operators.releases import Release
 from .pods import Pod
 from .workload_kinds import WORKLOAD_KINDS
 from .workloads import Workload
-
-SomeObject = TypeVar("SomeObject", bound=Object)
-Reader = TypeVar("Reader", bound=Callable[..., object])
 
 
 class Stack:
@@ -77,7 +72,7 @@ class Stack:
                 mere_templates.add(lender)
         return mere_templates
 
-    def all(self, wanted: type[SomeObject]) -> list[SomeObject]:
+    def all[SomeObject: Object](self, wanted: type[SomeObject]) -> list[SomeObject]:
         """Return the objects of a class. This goes through the whole stack."""
         return [item for item in self._by_reference.values() if isinstance(item, wanted)]
 
@@ -133,7 +128,7 @@ class Stack:
         }
 
 
-def once_per_stack(reader: Reader) -> Reader:
+def once_per_stack[Reader: Callable[..., object]](reader: Reader) -> Reader:
     """Like `functools.cache`, but the stack in the last argument keeps the results.
 
     Callers must not change them.
@@ -153,7 +148,7 @@ def once_per_stack(reader: Reader) -> Reader:
     return cast("Reader", cached)
 
 
-def once_per_instance(reader: Reader) -> Reader:
+def once_per_instance[Reader: Callable[..., object]](reader: Reader) -> Reader:
     """Like `cached_property` for a function outside a class: its first argument keeps the results.
 
     Callers must not change them.

@@ -1,7 +1,5 @@
 """The kinds of objects that run pods. A further kind with a pod template needs only a row here."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, auto
 

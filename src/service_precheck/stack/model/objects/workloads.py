@@ -1,7 +1,5 @@
 """The objects that run pods."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from enum import StrEnum

@@ -4,8 +4,6 @@ Both name their objects and labels after themselves: the database cluster `db` g
 `db-rw`, and a Prometheus gets `prometheus-operated`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from itertools import combinations

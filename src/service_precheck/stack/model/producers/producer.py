@@ -1,7 +1,5 @@
 """Find the object that produces or applies another one."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from service_precheck.stack.model.api.meta import Reference, plural

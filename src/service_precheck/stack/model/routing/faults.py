@@ -3,8 +3,6 @@
 With a `Fault`, the connection cannot work. The other classes are suspicions about a `Route`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Follow a connection that stays inside its pod."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 See "Pod's DNS Policy" and "Adding entries to Pod /etc/hosts" in the Kubernetes documentation.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, auto
 

@@ -1,7 +1,5 @@
 """Check a host such as `db-0.db`. See "Stable Network ID" in Kubernetes's "StatefulSets"."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from service_precheck.stack.model.names.hosts import set_of, set_with_pod

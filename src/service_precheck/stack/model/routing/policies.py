@@ -4,8 +4,6 @@ Once a policy selects a pod, some rule of any policy must allow each connection 
 A rule counts only if it clearly applies: we may not know the addresses, or a namespace's labels.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass

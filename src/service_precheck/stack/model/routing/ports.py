@@ -1,7 +1,5 @@
 """Follow a port of a Service to a container. See "Port definitions" in Kubernetes's "Service"."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 It describes how the objects are wired. Whether the backends are ready is up to the caller.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from service_precheck.stack.model.names.hosts import (

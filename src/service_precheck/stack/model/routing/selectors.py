@@ -1,7 +1,5 @@
 """Find the workloads and pods that labels select. See "Labels and Selectors" in Kubernetes."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 

@@ -3,8 +3,6 @@
 See "Health checks" in the documentation of Flux.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 See "Chart Hooks" in the documentation of Helm, and "Sync Phases and Waves" in that of Argo CD.
 """
 
-from __future__ import annotations
-
 import re
 from abc import ABC, abstractmethod
 from collections import defaultdict

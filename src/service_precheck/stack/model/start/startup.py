@@ -5,8 +5,6 @@ release of Flux has started once it is applied. A stage is reached when everythi
 reached. Stages that are never reached belong to a cycle, or need one.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence

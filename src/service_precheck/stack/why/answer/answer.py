@@ -1,7 +1,5 @@
 """The result of a search, for all output formats: causes, and the steps that lead to them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """What the search finds: subjects that are not up, causes, and the steps between them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 from service_precheck.core.causes import Cause

@@ -281,7 +281,7 @@ def _record_in(line: str) -> Record | None:
     """Read a line in JSON or logfmt. Return None for another format, or without a message."""
     try:
         fields = dict(_fields(line.strip()))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     level = _first(fields, _LEVELS)
     if isinstance(number := fields.get("level"), int) and not level:

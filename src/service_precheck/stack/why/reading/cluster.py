@@ -2,7 +2,6 @@
 
 import shlex
 from collections.abc import Callable
-from typing import TypeVar
 
 from service_precheck.core.text import duration
 from service_precheck.stack.inputs.kubectl import Kubectl
@@ -28,8 +27,6 @@ from .destinations import Unreadable, ready_pods_in
 from .producers import Producers
 from .releases import Releases
 from .requests import ROUTER_KINDS, Requests, only
-
-Result = TypeVar("Result")
 
 
 class Cluster:
@@ -96,7 +93,7 @@ class Cluster:
             self._meant[service] = meant_by(service, self.stack)
         return self._meant[service]
 
-    def settled(self, search: Callable[[], Result]) -> Result:
+    def settled[Result](self, search: Callable[[], Result]) -> Result:
         """Repeat a search until it lacks no reply of kubectl, and return its last result."""
         result = search()
         while self.requests.fetch():

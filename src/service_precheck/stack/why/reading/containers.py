@@ -3,8 +3,6 @@
 Times are in seconds since 1970, and 0 if they are unknown.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

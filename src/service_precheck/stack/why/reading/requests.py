@@ -16,7 +16,6 @@ from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.objects.base import RELEASES, Object
 from service_precheck.stack.model.objects.parsing import BUILT_IN_GROUP
 from service_precheck.stack.model.objects.routers import ROUTE_KINDS
-from service_precheck.stack.model.objects.stack import SomeObject
 from service_precheck.stack.model.objects.workload_kinds import (
     WORKLOAD_KINDS,
     Lifetime,
@@ -283,7 +282,9 @@ class Requests:
                 yield reply
 
 
-def only(wanted: type[SomeObject], objects: Iterable[object]) -> list[SomeObject]:
+def only[SomeObject: Object](
+    wanted: type[SomeObject], objects: Iterable[object]
+) -> list[SomeObject]:
     """Return the objects of a class."""
     return [resource for resource in objects if isinstance(resource, wanted)]
 

@@ -1,7 +1,5 @@
 """`manage.py precheck`: the gate, with the targets from the settings."""
 
-from __future__ import annotations
-
 import os
 from argparse import ArgumentParser
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The objects with which Argo CD applies others. See "Resource Tracking" in its user guide."""
 
-from __future__ import annotations
-
 from functools import cached_property
 
 from service_precheck.stack.model.api.conversion import Fields, Timestamp

@@ -1,7 +1,5 @@
 """The objects of operators, whose fields we do not know."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.kubernetes.objects import Json, part

@@ -1,7 +1,5 @@
 """The objects with which Flux applies others. See https://fluxcd.io/flux/components/."""
 
-from __future__ import annotations
-
 import re
 from functools import cached_property
 
