@@ -139,5 +139,5 @@ def pretend(missing: list[str]) -> None:
         contents.update(changed.get(module, {}))
         for name in missing:
             contents.pop(name, None)
-    # This module has already looked at the contents of `select`.
-    del sys.modules["selectors"]
+    # This module may have looked at the contents of `select`.
+    sys.modules.pop("selectors", None)

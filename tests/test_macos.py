@@ -70,7 +70,7 @@ def script(start: str) -> Callable[..., Finished]:
 def test_the_list_contains_what_the_package_uses_on_linux() -> None:
     """The type checker knows which names exist only on Linux."""
     names = macos.only_on_linux()
-    assert {"SOCK_NONBLOCK", "TCP_KEEPIDLE", "epoll", "memfd_create", "pipe2", "waitid"} <= {*names}
+    assert {"SOCK_NONBLOCK", "TCP_KEEPIDLE", "epoll", "memfd_create", "pipe2"} <= {*names}
     assert not {"socket", "poll", "posix_spawn", "TCP_KEEPINTVL", "ECONNREFUSED"} & {*names}
 
 

@@ -27,7 +27,8 @@ def test_targets_read_nothing() -> None:
         "file:///trap",
     ]
     write({"a.yaml": [workload(f"a{at}", target) for at, target in enumerate(targets)]})
-    hook = "import sys; sys.addaudithook(lambda _, a: a[:1] == ('/trap',) and print('secret99'))\n"
+    is_trap = "a and type(a[0]) is str and a[0] == '/trap'"
+    hook = f"import sys; sys.addaudithook(lambda _, a: {is_trap} and print('secret99'))\n"
     done = run("lint", ".", command=[*CLI[:-1], hook + CLI[-1]], env={"TRAP": "secret99"})
     assert "checked 5 workloads" in done.stdout
     assert "secret99" not in done.stdout + done.stderr
