@@ -19,7 +19,8 @@ from harness.process import PIP, Finished, Gate, run
 from harness.sockets import Server
 from service_precheck.report.display import HIDE_CURSOR, SHOW_CURSOR
 from tests.integrations.django_project import DjangoProject
-from tests.stack.snapshot import STACKS, install_kubectl
+from tests.stack.kubectl import install_kubectl
+from tests.stack.snapshot import STACKS
 
 pytestmark = pytest.mark.e2e
 

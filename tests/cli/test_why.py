@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from harness.process import CLI, Finished, run
-from tests.stack.snapshot import install_kubectl
+from tests.stack.kubectl import install_kubectl
 
 pytestmark = pytest.mark.slow
 
@@ -62,8 +62,8 @@ def test_options_reach_kubectl(tmp_path: Path) -> None:
     (cause,) = json.loads(done.stdout)["causes"]
     assert cause["command"].endswith(" -n shop '--context=my staging' --kubeconfig=/k")
     lines = requests.read_text().splitlines()
-    assert {line.partition(" ")[0] for line in lines} == {"api-versions", "config", "get", "logs"}
-    assert all(line.endswith(" --context=my staging --kubeconfig=/k") for line in lines)
+    assert {line.partition(" ")[0] for line in lines} == {"config", "proxy"}
+    assert all(" --context=my staging --kubeconfig=/k" in line for line in lines)
 
 
 @pytest.mark.parametrize(

@@ -142,13 +142,10 @@ build-system = {requires = [], build-backend = "flit_core.buildapi"}
 project = {name = "replay", version = "1", description = "x", scripts = {kubectl = "replay:main"}}
 """
 KUBECTL = """
-import sys
-from tests.stack.snapshot import Snapshot
+from tests.stack import kubectl
 
 def main():
-    reply = Snapshot.of("crash-with-last-words").respond(tuple(sys.argv[1:]))
-    print(reply.output)
-    sys.exit(reply.error or None)
+    kubectl.main("crash-with-last-words")
 """
 
 

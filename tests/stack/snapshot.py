@@ -1,26 +1,32 @@
-"""Snapshots of a real cluster, and a kubectl that answers from them.
+"""Snapshots of a real cluster, and an API server that answers from them.
 
 `tests/cluster/recorder.py` takes the snapshots. A test may change one to show what our cluster
 cannot, such as a node that is lost.
 """
 
 import json
-import sys
-from dataclasses import dataclass, field
+from collections import deque
+from contextlib import nullcontext
+from dataclasses import dataclass, field, replace
+from http import HTTPStatus
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any
+
+import pytest
 
 from service_precheck.kubernetes.kinds import built_in
-
-# The program `kubectl` imports this module for each request, and must not load the model.
-# ruff: noqa: PLC0415
-if TYPE_CHECKING:
-    from service_precheck.stack.inputs.kubectl import Reply
-    from service_precheck.stack.why.answer.answer import Answer
+from service_precheck.stack.inputs import api
+from service_precheck.stack.inputs.requests import CustomKinds, Listing, Log, Reply, Request
+from service_precheck.stack.model.objects.parsing import BUILT_IN_GROUP
+from service_precheck.stack.why.answer import show
+from service_precheck.stack.why.answer.answer import Answer
+from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.search.search import why
 
 Json = dict[str, Any]
 STACKS = Path(__file__).parent / "stacks"
 HOME = "shop"
+LACKS_KIND = Reply(error="the server has no such kind", status=HTTPStatus.NOT_FOUND)
 # These fields only make snapshots longer.
 NOISE = frozenset(
     (
@@ -53,11 +59,6 @@ NOISE = frozenset(
         ),
     )
 )
-
-
-class Printed(NamedTuple):
-    output: str = ""
-    error: str = ""
 
 
 @dataclass
@@ -105,68 +106,59 @@ class Snapshot:
         )
         return found
 
-    def run(self, words: tuple[str, ...]) -> Reply:
-        from service_precheck.stack.inputs.kubectl import Reply
+    def send(self, request: Request) -> Reply:
+        """Answer as `Api` would."""
+        match request:
+            case Listing():
+                replies = [
+                    self._list(replace(request, kinds=word)) for word in request.kinds.split(",")
+                ]
+                failure = next((reply for reply in replies if reply.error), Reply())
+                return replace(failure, pages=deque(p for reply in replies for p in reply.pages))
+            case Log():
+                return self._log(request)
+            case CustomKinds():
+                names = self.discovery.get("api-resources", "").split()
+                custom = (n for n in names if not BUILT_IN_GROUP.fullmatch(n.partition(".")[2]))
+                return self._refusal("api-resources") or Reply("\n".join(custom))
 
-        return Reply(*self.respond(words))
-
-    def respond(self, words: tuple[str, ...]) -> Printed:
-        """Answer as kubectl would."""
-        if words[0] == "config":
-            return Printed(json.dumps(kubeconfig()))
-        if words[0] == "get" and words[1].startswith("--raw="):
-            return self._page(words[1].removeprefix("--raw="))
+    def _refusal(self, *words: str) -> Reply | None:
+        """Note a request in the words of kubectl. Return a reply if it is forbidden."""
         self.requests.append(" ".join(words))
         if self.forbidden & set(words):
-            return Printed(error=f"Error from server (Forbidden): {words[1]} is forbidden")
-        if words[0] in ("api-resources", "api-versions"):
-            return Printed(self.discovery.get(words[0], ""))
-        options = dict(word.partition("=")[::2] for word in words[2:])
-        namespace = options.get("--namespace", HOME)
-        if words[0] == "logs":
-            key = f"{namespace}/{words[1]}/{options['--container']}"
-            key += " --previous" if "--previous" in options else ""
-            if "--since-time" in options and f"{key} --since-time" in self.logs:
-                key += " --since-time"
-            return (
-                Printed(self.logs[key])
-                if key in self.logs
-                else Printed(error="Error from server (BadRequest): no such log")
-            )
-        allowed = [word for word in words[1].split(",") if word not in self.forbidden]
-        error = "" if ",".join(allowed) == words[1] else "Error from server (Forbidden): forbidden"
-        kinds = {word.partition(".")[0] for word in allowed}
-        for word in allowed:
-            if self._lacks_kind(word):
-                return Printed(error=f'error: the server doesn\'t have a resource type "{word}"')
-        kinds |= {kind.name for word in kinds if (kind := built_in(word))}
-        kinds |= {f"{word[:-3]}y" for word in kinds if word.endswith("ies")}
+            return Reply(error=f"{words[:2][-1]} is forbidden", status=HTTPStatus.FORBIDDEN)
+        return None
+
+    def _log(self, log: Log) -> Reply:
+        key = f"{log.namespace}/{log.pod}/{log.container}" + " --previous" * log.previous
+        if log.since and f"{key} --since-time" in self.logs:
+            key += " --since-time"
+        if refusal := self._refusal("logs", log.pod, f"--namespace={log.namespace}", key):
+            return refusal
+        if key not in self.logs:
+            return Reply(error="no such log", status=HTTPStatus.BAD_REQUEST)
+        return Reply(self.logs[key])
+
+    def _list(self, listing: Listing) -> Reply:
+        word, namespace = listing.kinds, listing.namespace
+        if self._lacks_kind(word):
+            return LACKS_KIND
+        scope = f"--namespace={namespace}" if namespace else "--all-namespaces"
+        if refusal := self._refusal("get", word, scope, listing.labels, listing.fields):
+            return refusal
+        name = word.partition(".")[0]
+        kinds = {name, name.removesuffix("ies") + "y"}
+        if kind := built_in(name):
+            kinds.add(kind.name)
         items = [
             resource
             for resource in self.objects
             if kinds & {resource["kind"].lower() + ending for ending in ("", "s", "es")}
-            and (
-                "--all-namespaces" in options
-                or resource["metadata"].get("namespace") in (namespace, None)
-            )
-            and _has_field(resource, options.get("--field-selector", ""))
-            and _has_labels(resource, options.get("--selector", ""))
+            and (not namespace or resource["metadata"].get("namespace") in (namespace, None))
+            and _has_field(resource, listing.fields)
+            and _has_labels(resource, listing.labels)
         ]
-        return Printed(json.dumps({"items": items}), error)
-
-    def _page(self, url: str) -> Printed:
-        """Answer a raw request with one page. It counts as the usual request for that kind."""
-        *folders, plural = url.partition("?")[0].split("/")
-        scope = f"--namespace={folders[-1]}" if "namespaces" in folders else "--all-namespaces"
-        listed = self.respond(("get", plural, scope))
-        if listed.error:
-            return listed
-        items = json.loads(listed.output)["items"]
-        page = {"metadata": {}, "items": items}
-        for item in items:
-            page["apiVersion"] = item.pop("apiVersion", "v1")
-            page["kind"] = f"{item.pop('kind')}List"
-        return Printed(json.dumps(page))
+        return Reply(pages=deque([json.dumps({"metadata": {}, "items": items})]))
 
     def _lacks_kind(self, word: str) -> bool:
         kind, _, group = word.partition(".")
@@ -181,55 +173,47 @@ class Snapshot:
         return kind not in self.discovery.get("api-resources", kind)
 
     def answer(self, question: str = "", *, logs: bool = True) -> Answer:
-        from service_precheck.stack.inputs.kubectl import Kubectl
-        from service_precheck.stack.why.reading.cluster import Cluster
-        from service_precheck.stack.why.search.search import why
-
-        snapshot = self
-
-        class Replay(Kubectl):
-            def run(self, words: tuple[str, ...]) -> Reply:
-                return snapshot.run(words)
-
-        return why(Cluster(Replay(), "", self.now, logs=logs), question)
+        return why(Cluster(Replay(self), "", logs=logs), question)
 
     def text(self, question: str = "", *, logs: bool = True) -> str:
-        from service_precheck.stack.why.answer import show
-
         return "".join(f"{line}\n" for line in show.text(self.answer(question, logs=logs)))
 
     def document(self, question: str = "") -> Json:
-        from service_precheck.stack.why.answer import show
-
         found: Json = json.loads("".join(show.as_json(self.answer(question))))
         return found
 
-
-def kubeconfig(server: str = "https://cluster.example", namespace: str = HOME) -> Json:
-    """Return the output of `kubectl config view --minify`."""
-    return {
-        "clusters": [{"name": "test", "cluster": {"server": server}}],
-        "contexts": [{"name": "test", "context": {"cluster": "test", "namespace": namespace}}],
-    }
+    def replace_cluster(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        """Let the commands in this process read the snapshot."""
+        monkeypatch.setattr(api, "running_proxy", lambda _: nullcontext())
+        monkeypatch.setattr(api, "Api", lambda *_: Replay(self))
 
 
-def install_kubectl(folder: Path, stack: str) -> Path:
-    """Create a program `kubectl` that answers from a stack's snapshot.
+@dataclass
+class Replay:
+    """Replaces `Api`."""
 
-    Return the file that lists its requests.
-    """
-    requests, program = folder / "requests", folder / "kubectl"
-    program.write_text(f"""#!{sys.executable}
-import sys
-sys.path.insert(0, {str(STACKS.parents[2])!r})
-from tests.stack.snapshot import Snapshot
-print(*sys.argv[1:], file=open({str(requests)!r}, "a"))
-reply = Snapshot.of({stack!r}).respond(tuple(sys.argv[1:]))
-print(reply.output)
-sys.exit(reply.error or None)
-""")
-    program.chmod(0o755)
-    return requests
+    snapshot: Snapshot
+    options: tuple[str, ...] = ()
+    namespace: str = HOME
+
+    @property
+    def count(self) -> int:
+        return len(self.snapshot.requests)
+
+    def now(self) -> float:
+        return self.snapshot.now
+
+    def send(self, request: Request) -> Reply:
+        return self.snapshot.send(request)
+
+    def log_in(self) -> None:
+        pass
+
+    def forget_kinds(self) -> None:
+        pass
+
+    def watch(self, *_) -> tuple[()]:
+        return ()
 
 
 def _has_field(manifest: Any, selector: str) -> bool:

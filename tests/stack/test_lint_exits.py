@@ -1,15 +1,14 @@
 """`lint` reports a gate that `auto` ends with status 2, but only if the manifests prove it."""
 
-import json
 
 import pytest
 
 from harness.builders import Json, annotated, graph_of, pod, verdicts, with_pod, workload
 from harness.process import run
 from service_precheck.cli import dispatch
-from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 from service_precheck.stack.lint.rules import findings
 from tests.stack.inputs.trees import manifest
+from tests.stack.snapshot import Snapshot
 
 HIDDEN = {"secretKeyRef": {"name": "login", "key": "value"}}
 EMPTY, BROKEN = ["error empty"], ["error target"]
@@ -138,11 +137,7 @@ def test_a_whole_cluster(
     for namespace, item in deployments.items():
         item["metadata"].update(namespace=namespace, creationTimestamp="2027-01-01T00:00:00Z")
 
-    def get(_: Kubectl, words: tuple[str, ...]) -> Reply:
-        is_listed = any("deployments" in word for word in words)
-        return Reply(json.dumps({"items": list(deployments.values()) if is_listed else []}))
-
-    monkeypatch.setattr(Kubectl, "run", get)
+    Snapshot(0, list(deployments.values()), {}).replace_cluster(monkeypatch)
     assert dispatch.run(["lint", "--cluster", "-A"], {}) == 1
     output, notes = capsys.readouterr()
     exits = [line.split(": ")[2] for line in output.splitlines() if "status 2" in line]

@@ -7,8 +7,8 @@ import pytest
 
 from harness.builders import Json, graph_of, service, workload
 from service_precheck.cli import dispatch
-from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 from service_precheck.stack.lint.rules import findings
+from tests.stack.snapshot import Snapshot
 
 
 def rollout(name: str, *targets: str) -> Json:
@@ -71,19 +71,11 @@ def test_graph_of_a_cluster(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """graph requests Rollouts, and notes a template that it cannot see."""
-    objects = {
-        "rollouts.argoproj.io": [borrowing("web", "web"), rollout("api"), borrowing("old", "gone")],
-        "deployments": [workload("web", "api:80", replicas=0)],
-        "services": [service("api")],
-    }
-
-    def get(_: Kubectl, words: tuple[str, ...]) -> Reply:
-        items = [item for kind in words[1].split(",") for item in objects.get(kind, [])]
-        for item in items:
-            item["metadata"]["namespace"] = "shop"
-        return Reply(json.dumps({"items": items}))
-
-    monkeypatch.setattr(Kubectl, "run", get)
+    items = [borrowing("web", "web"), rollout("api"), borrowing("old", "gone")]
+    items += workload("web", "api:80", replicas=0), service("api")
+    for item in items:
+        item["metadata"]["namespace"] = "shop"
+    Snapshot(0, items, {}).replace_cluster(monkeypatch)
     assert dispatch.run(["graph", "--cluster", "-o", "json"], {}) == 0
     output, errors = capsys.readouterr()
     (stack,) = json.loads(output)["stacks"]

@@ -13,7 +13,6 @@ from service_precheck.cli import dispatch
 from service_precheck.core.errors import UsageError
 from service_precheck.stack.graph import show
 from service_precheck.stack.graph.graph import Graph
-from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.lint.rules import findings
 from tests.stack.snapshot import Snapshot
 from tests.stack.twins import stacks
@@ -77,7 +76,7 @@ def test_note_about_a_cluster(
     snapshot = Snapshot.read(case.snapshot)
     (container,) = snapshot.manifest("Rollout", "")["spec"]["template"]["spec"]["containers"]
     container["env"] = "TOKEN=hunter2"
-    monkeypatch.setattr(Kubectl, "run", lambda _, words: snapshot.run(words))
+    snapshot.replace_cluster(monkeypatch)
     dispatch.run(["graph", "--cluster"], {})
     for notes in (capsys.readouterr().err, snapshot.text()):
         assert "containers[0].env" in notes

@@ -9,9 +9,9 @@ from service_precheck.arguments import Arguments
 from service_precheck.core.errors import Masked, invalid
 from service_precheck.core.project import documentation
 from service_precheck.core.text import escaped
+from service_precheck.stack.inputs.api import connected
 from service_precheck.stack.inputs.cluster import read_cluster
 from service_precheck.stack.inputs.helm import Chart
-from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.inputs.manifests import Inputs, read_stacks
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.objects.stack import Stack
@@ -73,13 +73,9 @@ def _from_cluster(program: str, parsed: Arguments, more_kinds: Sequence[str]) ->
         problem, remedy = "the input is either files or a cluster", "remove the path or the option"
         raise invalid(problem, remedy, parsed.operands[0][1])
     options = parsed.options
-    flags = (f"--{name}={options[name]}" for name in ("context", "kubeconfig") if options[name])
-    stack, unread = read_cluster(
-        Kubectl(tuple(flags)),
-        options["namespace"] or "",
-        more_kinds,
-        all_namespaces=options["all-namespaces"],
-    )
+    with connected(options["context"], options["kubeconfig"]) as api:
+        namespace = "" if options["all-namespaces"] else options["namespace"] or api.namespace
+        stack, unread = read_cluster(api, namespace, more_kinds)
     for kind in unread:
         print_error(f"{program}: cannot read {kind}, so the result may be incomplete\n")
     if not stack.workloads and not stack.releases:

@@ -1,13 +1,12 @@
 """`precheck why`: explain why the workloads in a cluster are not ready."""
 
 import re
-import time
 from collections.abc import Mapping, Sequence
 
 from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.kubernetes.selector import check_selector
-from service_precheck.stack.inputs.kubectl import Kubectl
+from service_precheck.stack.inputs.api import connected
 from service_precheck.stack.why.answer import show
 from service_precheck.stack.why.answer.answer import Conclusion
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -80,10 +79,9 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     options, question = parsed.options, _question(parsed.operands)
     if question and options["selector"]:
         raise invalid("there is both a name and a selector", "write only one of them")
-    flags = (f"--{name}={options[name]}" for name in ("context", "kubeconfig") if options[name])
-    namespace = options["namespace"] or ""
-    cluster = Cluster(Kubectl(tuple(flags)), namespace, time.time(), logs=not options["no-logs"])
-    answer = why(cluster, question, options["selector"] or "")
+    with connected(options["context"], options["kubeconfig"]) as api:
+        cluster = Cluster(api, options["namespace"] or "", logs=not options["no-logs"])
+        answer = why(cluster, question, options["selector"] or "")
     print(*FORMATS[options["output"]](answer), sep="\n")
     return EXIT_STATUSES[answer.verdict]
 

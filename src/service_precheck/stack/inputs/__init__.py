@@ -7,6 +7,7 @@
 | `files`, `documents` | which files a folder has, and which documents a file contains |
 | `helm` | which template a rendered document comes from |
 | `skipped_inputs`, `schema_errors` | what could not be read, and which fields have the wrong type |
-| `cluster` | `read_cluster(kubectl)`: the stack in a cluster |
-| `listings`, `kubectl` | how to list objects in pages, and how to run kubectl |
+| `cluster` | `read_cluster(api)`: the stack in a cluster |
+| `api`, `api_kinds`, `requests` | how to get lists, logs and changes from an API server |
+| `kubectl` | how to reach that server with the user's credentials |
 """

@@ -8,8 +8,8 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import WORKLOAD_KINDS, workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
 
-from .kubectl import Kubectl
-from .listings import ALL_NAMESPACES, Lister, Listing
+from .api import Api
+from .requests import Listing
 
 _LISTED = [kind for kind in WORKLOAD_KINDS if not kind.is_part]
 _REQUIRED = (*(kind.resource for kind in _LISTED if not kind.is_custom), "services")
@@ -21,19 +21,17 @@ _OPTIONAL = (
 
 
 def read_cluster(
-    kubectl: Kubectl,
-    namespace: str = "",
-    more_kinds: Sequence[str] = (),
-    *,
-    all_namespaces: bool = False,
+    api: Api, namespace: str = "", more_kinds: Sequence[str] = ()
 ) -> tuple[Stack, list[str]]:
-    """Return the stack without Secrets, and the kinds that are unreadable. Raises UsageError."""
+    """Return the stack without Secrets, and the kinds that are unreadable.
+
+    Without a namespace, read all of them. Raises UsageError.
+    """
     kinds = (*_REQUIRED, *_OPTIONAL, *more_kinds)
-    options = (ALL_NAMESPACES,) if all_namespaces else ()
-    listings = [Listing(kind, namespace, options) for kind in kinds]
+    listings = [Listing(kind, namespace) for kind in kinds]
     # All start at once, so that a silent server costs only one timeout.
     with ThreadPoolExecutor(len(listings)) as pool:
-        replies = dict(zip(kinds, pool.map(Lister(kubectl).get, listings), strict=True))
+        replies = dict(zip(kinds, pool.map(api.send, listings), strict=True))
     for kind in _REQUIRED:
         if replies[kind].error:
             raise replies[kind].failure(kind)

@@ -1,103 +1,115 @@
-"""Run the kubectl on the PATH. It brings the user's credentials, proxies and contexts with it."""
+"""Reach a cluster through one `kubectl proxy`, which brings the user's credentials with it.
+
+kubectl knows every kind of kubeconfig. But each run of it calls the login program again, and
+`aws eks get-token` alone takes about a second. The proxy logs in once, and renews its token itself.
+
+The proxy gives the user's access to anybody who can connect to it. So it listens on a Unix socket
+in a private folder. Python has no such sockets on Windows. There, it listens on the loopback
+interface, and serves only a random path. Other users cannot read a command line on Windows.
+"""
 
 import json
 import os
+import secrets
 import shutil
+import signal
+import socket
 import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
-from functools import cached_property
+from functools import partial
+from http.client import HTTPConnection, HTTPResponse
+from pathlib import Path
+from typing import IO
+from urllib.parse import urlsplit
 
 from service_precheck.core.errors import UsageError, invalid
+from service_precheck.kubernetes.kinds import is_namespace
+from service_precheck.kubernetes.locate import ACCOUNT
 from service_precheck.kubernetes.masking import without_values
-from service_precheck.kubernetes.objects import parts
-from service_precheck.stack.model.api.documents import Document
-from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.parsing import parse_object
+from service_precheck.kubernetes.objects import part, parts, text
+from service_precheck.system.cleanup import registry
 
-# A login may need a browser, so requests for objects get a long time. A node that is down never
-# returns a log.
-TIMEOUT_SECONDS = {"api-resources": 60, "api-versions": 60, "config": 60, "get": 60, "logs": 5}
+HAS_UNIX_SOCKETS = sys.platform != "win32"
+# The path of a socket has at most 104 bytes on macOS.
+_MAX_FOLDER_BYTES = 75
+_READY = "Starting to serve on "
+_PR_SET_PDEATHSIG = 1
 
 
 @dataclass(frozen=True)
-class Reply:
-    """What kubectl printed. `error` is its message if it failed, and "" otherwise.
+class Proxy:
+    """A running proxy. Threads may share it.
 
-    If only some of several kinds are forbidden, there is both an output and an error.
+    namespace: the one that kubectl would use by default.
+    address: the path of its socket, or its port.
     """
 
-    output: str = ""
-    error: str = ""
-    has_timed_out: bool = False
+    namespace: str
+    address: str | int
+    prefix: str = ""
 
-    @property
-    def is_forbidden(self) -> bool:
-        """True if the user lacks a permission."""
-        return "forbidden" in self.error
-
-    @property
-    def lacks_kind(self) -> bool:
-        """True if the cluster does not have the requested kind."""
-        # kubectl prints the second phrase if its cache still has the kind.
-        phrases = "doesn't have a resource type", "could not find the requested resource"
-        return any(phrase in self.error for phrase in phrases)
-
-    @cached_property
-    def objects(self) -> list[Object]:
-        """The objects in the output of `kubectl get`."""
+    @contextmanager
+    def get(self, path: str, timeout: float | None) -> Iterator[HTTPResponse]:
+        """Yield the response for a path of the API. Raises OSError and HTTPException."""
+        connection = HTTPConnection("localhost", timeout=timeout)
         try:
-            manifests = parts(json.loads(self.output), "items")
-        except ValueError:
-            return []
-        return [parse_object(Document(manifest)) for manifest in manifests]
-
-    def failure(self, kinds: str) -> UsageError:
-        """Return the error for a command that cannot continue without these kinds."""
-        problem = f"kubectl failed: {without_values(self.error)}"
-        if self.has_timed_out:
-            problem = f"a request for {kinds} timed out: {self.error}"
-            remedy = "check that the API server responds, and that kubectl gets enough CPU time"
-        elif self.is_forbidden:
-            remedy = "check that you have the role view"
-        elif "(Expired)" in self.error:
-            problem = f"the list of {kinds} expired before kubectl had read all of its pages"
-            remedy = "try again, or give kubectl more CPU time"
-        else:
-            remedy = f"check that kubectl get {kinds} works"
-        return invalid(problem, remedy)
+            if sys.platform != "win32" and isinstance(self.address, str):
+                connection.sock = socket.socket(socket.AF_UNIX)
+                connection.sock.settimeout(timeout)
+                connection.sock.connect(self.address)
+            else:
+                connection.sock = socket.create_connection(
+                    ("127.0.0.1", int(self.address)), timeout
+                )
+            connection.request("GET", self.prefix + path)
+            with connection.getresponse() as response:
+                yield response
+        finally:
+            connection.close()
 
 
 @dataclass(frozen=True)
-class Kubectl:
-    """kubectl with the options that choose a cluster, such as `--context=staging`."""
+class _Context:
+    """The parts of a kubeconfig that the proxy does not apply by itself."""
 
-    options: tuple[str, ...] = ()
+    server: str = ""
+    namespace: str = ""
+    has_login_program: bool = False
 
-    def run(self, words: tuple[str, ...]) -> Reply:
-        """Run one command. Raises UsageError if kubectl cannot start."""
-        timeout = TIMEOUT_SECONDS[words[0]]
+
+@contextmanager
+def running_proxy(options: Sequence[str]) -> Iterator[Proxy]:
+    """Run a proxy with options such as `--context=staging`. Raises UsageError."""
+    kubectl = _find_kubectl()
+    with ExitStack() as stack:
         try:
-            done = subprocess.run(
-                [_find_kubectl(), *words, *self.options],
-                # A login may ask a question in a terminal.
-                stdin=None if os.isatty(0) else subprocess.DEVNULL,
-                capture_output=True,
-                encoding="utf-8",
-                errors="replace",
-                timeout=timeout,
-                check=False,
-            )
-        except subprocess.TimeoutExpired:
-            return Reply(error=f"no answer within {timeout} s", has_timed_out=True)
+            context = _read_context(kubectl, options)
+            folder = stack.enter_context(_private_folder())
+            words = [kubectl, "proxy", "--reject-methods=^(POST|PUT|PATCH|DELETE)$", *options]
+            if urlsplit(context.server).path.strip("/"):
+                # Rancher serves each cluster under a path of its own.
+                words.append("--append-server-path")
+            path, prefix = str(Path(folder, "api")), ""
+            if HAS_UNIX_SOCKETS:
+                words.append(f"--unix-socket={path}")
+            else:
+                prefix = f"/{secrets.token_hex()}"
+                words += ("--address=127.0.0.1", "--port=0", f"--api-prefix={prefix}/")
+            log = stack.enter_context(Path(folder, "log").open("w+", errors="replace"))
+            # A login may ask a question in a terminal.
+            is_interactive = context.has_login_program and os.isatty(0)
+            output = stack.enter_context(_started(words, log, is_interactive=is_interactive))
         except OSError as error:
             raise invalid(f"cannot run kubectl: {error.strerror}") from None
-        if done.returncode == 0 and words[0] == "get" and not done.stdout.startswith("{"):
-            return Reply(error="its output is not JSON")
-        if done.returncode == 0:
-            return Reply(done.stdout)
-        # kubectl's own message follows the lines that its libraries log.
-        lines = done.stderr.strip().splitlines() or [f"exit status {done.returncode}"]
-        return Reply(done.stdout, lines[-1])
+        ready = next((line for line in output if line.startswith(_READY)), None)
+        if ready is None:
+            raise _failure(log)
+        address = path if HAS_UNIX_SOCKETS else int(ready.rpartition(":")[2])
+        yield Proxy(context.namespace or _namespace_of_pod() or "default", address, prefix)
 
 
 def _find_kubectl() -> str:
@@ -107,3 +119,90 @@ def _find_kubectl() -> str:
             if path := shutil.which(os.path.join(folder, name)):
                 return path
     raise invalid("cannot find kubectl", "install it, and put it on the PATH")
+
+
+def _read_context(kubectl: str, options: Sequence[str]) -> _Context:
+    """Return the context that kubectl uses. A pod may have none. This needs no login."""
+    words = [kubectl, "config", "view", "--minify", "--output=json", *options]
+    done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    try:
+        config = json.loads(done.stdout)
+        (cluster,), (context,) = parts(config, "clusters"), parts(config, "contexts")
+    except ValueError:
+        return _Context()
+    has_program = any(part(user, "user", "exec") for user in parts(config, "users"))
+    namespace = text(context, "context", "namespace")
+    if namespace and not is_namespace(namespace):
+        raise invalid("the namespace of kubectl's context is invalid", "correct the kubeconfig")
+    return _Context(text(cluster, "cluster", "server"), namespace, has_program)
+
+
+def _namespace_of_pod() -> str:
+    """Return the namespace that kubectl uses in a pod, or "" elsewhere."""
+    if "KUBERNETES_SERVICE_HOST" not in os.environ or not Path(ACCOUNT, "token").exists():
+        return ""
+    with suppress(OSError):
+        return os.environ.get("POD_NAMESPACE") or Path(ACCOUNT, "namespace").read_text().strip()
+    return ""
+
+
+def _private_folder() -> tempfile.TemporaryDirectory[str]:
+    """Return a new folder that only this user can enter. Raises UsageError."""
+    try:
+        is_too_long = HAS_UNIX_SOCKETS and len(tempfile.gettempdirb()) > _MAX_FOLDER_BYTES
+        parent = "/tmp" if is_too_long else None
+        return tempfile.TemporaryDirectory("", "precheck-", parent, ignore_cleanup_errors=True)
+    except OSError:
+        problem = "cannot create a temporary folder for kubectl's socket"
+        raise invalid(problem, "set TMPDIR to a writable folder, such as /dev/shm") from None
+
+
+@contextmanager
+def _started(words: list[str], log: IO[str], *, is_interactive: bool) -> Iterator[IO[str]]:
+    """Run a program until the block ends, or this process does. Yield its output.
+
+    kubectl may be a script that starts the real one, so we end a whole process group. But only our
+    own group can read from the terminal.
+    """
+    process = subprocess.Popen(
+        words,
+        stdin=None if is_interactive else subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=log,
+        encoding="utf-8",
+        errors="replace",
+        process_group=None if is_interactive or sys.platform == "win32" else 0,
+        preexec_fn=_death_signal(),  # noqa: PLW1509 there are no threads yet
+    )
+
+    def kill() -> None:
+        if sys.platform != "win32":
+            with suppress(OSError):
+                os.killpg(process.pid, signal.SIGKILL)
+        process.kill()
+
+    with process:
+        # After a signal, this also ends the requests that threads wait for.
+        registry.commands[process.pid] = kill
+        try:
+            assert process.stdout
+            yield process.stdout
+        finally:
+            del registry.commands[process.pid]
+            kill()
+
+
+def _death_signal() -> partial[object] | None:
+    """Return a function after which Linux kills a process with its parent. See prctl(2)."""
+    if sys.platform != "linux":
+        return None
+    import ctypes  # noqa: PLC0415 only Linux needs it
+
+    return partial(ctypes.CDLL(None).prctl, _PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
+
+
+def _failure(log: IO[str]) -> UsageError:
+    log.seek(0)
+    # kubectl's own message follows the lines that its libraries log.
+    *_, message = "it has ended", *log.read().strip().splitlines()
+    return invalid(f"kubectl failed: {without_values(message)}", "check that kubectl proxy works")

@@ -31,7 +31,7 @@ def test_hostile_logs(log: str) -> None:
     snapshot.manifest("Pod", "cart")["spec"]["initContainers"][0]["command"] = ["/setup"]
     assert "hunter2" not in snapshot.text("cart") + str(snapshot.document("cart"))
     assert "evil" not in snapshot.answer("cart").explanations[0].cause.command
-    assert len(set(snapshot.requests)) < 90
+    assert len(set(snapshot.requests)) < 200
 
 
 def test_secrets_in_events() -> None:

@@ -32,8 +32,8 @@ def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     found = ask(snapshot)
     text = found.text
     verbs = sorted(request.split()[0] for request in snapshot.requests)
-    lists = 5 if "configMap" in snapshot.lines() else 4
-    assert verbs == ["api-versions"] + ["get"] * lists + ["logs"] * logs
+    lists = 10 if "configMap" in snapshot.lines() else 9
+    assert verbs == ["api-resources"] + ["get"] * lists + ["logs"] * logs
     assert (len(found.answer.resources), len(found.answer.causes)) == (100, 1)
     assert "100" in text.splitlines()[0]
     assert all(f"copy{number}" in text for number in range(98))

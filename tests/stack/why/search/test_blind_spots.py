@@ -3,7 +3,7 @@
 import pytest
 
 from service_precheck.cli import why
-from service_precheck.stack.inputs.kubectl import Kubectl, Reply
+from service_precheck.stack.inputs.requests import Reply
 from service_precheck.stack.why.reading.requests import FLUX_KINDS, MAX_NAMESPACES
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import causes
@@ -51,18 +51,20 @@ def test_workloads_that_flux_does_not_apply(snapshot: Snapshot) -> None:
 
 @pytest.mark.parametrize(
     ("error", "status"),
-    [("forbidden", 2), ("no answer within 60 s", 2), ("doesn't have a resource type", 0)],
+    [(403, 2), (0, 2), (404, 0)],
 )
 def test_the_exit_status(
-    snapshot: Snapshot, monkeypatch: pytest.MonkeyPatch, error: str, status: int
+    snapshot: Snapshot, monkeypatch: pytest.MonkeyPatch, error: int, status: int
 ) -> None:
     """Any failure counts, unless somebody has removed Flux and left its labels."""
+    send = snapshot.send
 
-    def run(_kubectl: Kubectl, words: tuple[str, ...]) -> Reply:
-        return Reply(error=error) if set(words) & set(FLUX_KINDS) else snapshot.run(words)
+    def fail(request):
+        is_flux = getattr(request, "kinds", "") in FLUX_KINDS
+        return Reply(error="failed", status=error) if is_flux else send(request)
 
-    monkeypatch.setattr(Kubectl, "run", run)
-    monkeypatch.setattr("time.time", lambda: snapshot.now)
+    monkeypatch.setattr(snapshot, "send", fail)
+    snapshot.replace_cluster(monkeypatch)
     assert why.run([], {}) == status
 
 
@@ -79,7 +81,7 @@ def test_the_namespaces_below_a_release(snapshot: Snapshot, others: int) -> None
     snapshot.forbidden = {"--namespace=zoo"}
     answer = snapshot.answer("ks/apps")
     assert answer.verdict == "unknown"
-    assert (answer.blind_spots[0].kinds, answer.blind_spots[0].namespace) == ("pods", "zoo")
+    assert (answer.blind_spots[0].name, answer.blind_spots[0].namespace) == ("workloads", "zoo")
 
 
 def test_the_class_of_an_ingress(snapshot: Snapshot) -> None:

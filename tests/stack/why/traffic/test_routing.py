@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from service_precheck.stack.inputs.kubectl import Reply
+from service_precheck.stack.inputs.requests import Reply
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.situations import waiting_for_api
@@ -69,16 +69,12 @@ def test_rollouts_are_workloads(question: str) -> None:
     assert "rollout/web" in map(str, found.resources)
 
 
-@pytest.mark.parametrize(
-    "error", ["rollouts is forbidden", "the server doesn't have a resource type"]
-)
-def test_without_the_list_of_rollouts(error: str, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("status", [403, 404])
+def test_without_the_list_of_rollouts(status: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """The answer is the same if kubectl cannot list a custom kind of workloads."""
     snapshot = Snapshot.of("all-is-up")
-    expected, run = snapshot.text(), snapshot.run
-    monkeypatch.setattr(
-        snapshot, "run", lambda words: Reply(error=error) if ROLLOUTS in words else run(words)
-    )
+    expected, send, failure = snapshot.text(), snapshot.send, Reply(error="failed", status=status)
+    monkeypatch.setattr(snapshot, "send", lambda r: failure if ROLLOUTS in str(r) else send(r))
     assert snapshot.text() == expected
 
 

@@ -4,10 +4,9 @@ import re
 
 import pytest
 
-from service_precheck.stack.inputs.kubectl import Reply
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
-from tests.stack.snapshot import Snapshot
+from tests.stack.snapshot import LACKS_KIND, Snapshot
 from tests.stack.why.asking import Fault, ask, cause_kinds, expect
 from tests.stack.why.situations import ago, waiting_for_api
 
@@ -61,10 +60,8 @@ def test_a_missing_kind_in_any_words(monkeypatch: pytest.MonkeyPatch) -> None:
     """The cluster shows whether it lacks the object or its whole kind."""
     snapshot = waiting_for_api("kube://widget.example.com/a: other words [missing-object]")
     expect(snapshot, "web", Fault(CauseKind.MISSING, "widget/a", "widget.example.com"))
-    run, refusal = snapshot.run, Reply(error="error: the server doesn't have a resource type")
-    monkeypatch.setattr(
-        snapshot, "run", lambda words: refusal if "widget.example.com" in words else run(words)
-    )
+    send = snapshot.send
+    monkeypatch.setattr(snapshot, "send", lambda r: LACKS_KIND if "widget" in str(r) else send(r))
     expect(snapshot, "web", Fault(CauseKind.MISSING, "", "widget.example.com", command="get crd"))
 
 

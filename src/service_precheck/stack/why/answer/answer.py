@@ -1,6 +1,6 @@
 """The result of a search, for all output formats: causes, and the steps that lead to them."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 
 from .cause_kinds import CauseKind
@@ -33,18 +33,17 @@ class Explanation:
 class BlindSpot:
     """A list of objects that kubectl could not get.
 
-    kinds: the argument of `kubectl get`.
+    name: the kind in the plural, or "workloads".
     namespace: "" for the whole cluster.
     command: the command that has failed.
     """
 
-    kinds: str
+    name: str
     namespace: str
-    command: str
+    command: str = field(compare=False)
 
     def __str__(self) -> str:
-        name = "workloads" if "," in self.kinds else self.kinds.partition(".")[0]
-        return f"{name} in {self.namespace}" if self.namespace else name
+        return f"{self.name} in {self.namespace}" if self.namespace else self.name
 
 
 @dataclass(frozen=True)

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from service_precheck.stack.inputs.listings import Listing
+from service_precheck.stack.inputs.requests import Listing
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.producers.producer import kinds_for

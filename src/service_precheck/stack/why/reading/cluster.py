@@ -4,7 +4,7 @@ import shlex
 from collections.abc import Callable
 
 from service_precheck.core.text import duration
-from service_precheck.stack.inputs.kubectl import Kubectl
+from service_precheck.stack.inputs.api import Api
 from service_precheck.stack.model.names.hosts import lacking_svc, namespace_in, place_of
 from service_precheck.stack.model.needs.intent import meant_by
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
@@ -32,12 +32,12 @@ from .requests import ROUTER_KINDS, Requests, only
 class Cluster:
     """A cluster at the time `now`. `home` is the namespace of the question."""
 
-    def __init__(self, kubectl: Kubectl, namespace: str, now: float, *, logs: bool) -> None:
+    def __init__(self, api: Api, namespace: str, *, logs: bool) -> None:
         """Read a namespace, by default that of kubectl's context. Raises UsageError."""
-        self.now = now
-        self.requests = Requests(kubectl, namespace, logs=logs)
+        self.now = api.now()
+        self.requests = Requests(api, namespace or api.namespace, logs=logs)
         self.home = self.requests.home
-        self._options = kubectl.options
+        self._options = api.options
         self._default = "" if namespace else self.home
         # Comparing names is slow, and later rounds add only other namespaces.
         self._meant: dict[Service, Workload | None] = {}
@@ -94,7 +94,7 @@ class Cluster:
         return self._meant[service]
 
     def settled[Result](self, search: Callable[[], Result]) -> Result:
-        """Repeat a search until it lacks no reply of kubectl, and return its last result."""
+        """Repeat a search until it lacks no reply, and return its last result."""
         result = search()
         while self.requests.fetch():
             self._index()
@@ -236,13 +236,13 @@ class Cluster:
 
     def events(self, about: Object, selector: str = "type=Warning") -> list[Event]:
         """Return the events about an object and its ReplicaSets, the newest first."""
-        events = self.requests.get("events", about.namespace, f"--field-selector={selector}")
+        events = self.requests.get("events", about.namespace, fields=selector)
         own = (event for event in only(Event, events) if event.is_about(about))
         return sorted(own, key=lambda event: -event.time)
 
     def completed(self, namespace: str, job: str) -> float:
         """Return when a job with this name last succeeded, or 0. Its events outlive it."""
-        events = self.requests.get("events", namespace, "--field-selector=reason=Completed")
+        events = self.requests.get("events", namespace, fields="reason=Completed")
         last = 0.0
         for event in only(Event, events):
             if (event.involved.kind, event.involved.name) == ("Job", job):

@@ -1,6 +1,6 @@
-"""Run kubectl in rounds.
+"""Make requests in rounds.
 
-The search never waits for kubectl. If it needs something that nobody has requested yet, it gets an
+The search never waits for a reply. If it needs something that nobody has requested yet, it gets an
 empty result, and this module notes the request. `fetch` then makes all these requests at once, and
 the search starts again. So a search needs only a few rounds, however many workloads there are.
 """
@@ -10,53 +10,33 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import islice
 
-from service_precheck.kubernetes.kinds import split_kind
-from service_precheck.stack.inputs.kubectl import Kubectl, Reply
-from service_precheck.stack.inputs.listings import Lister, Listing
+from service_precheck.stack.inputs.api import Api
+from service_precheck.stack.inputs.api_kinds import AT_ONCE
+from service_precheck.stack.inputs.requests import Reply, Request
 
-# A list of objects, or the arguments of another command of kubectl.
-Request = Listing | tuple[str, ...]
-
-AT_ONCE = 8
-# Each log costs a run of kubectl. Of the logs that the search can do without, it reads at most this
-# many for each purpose.
+# Of the logs that the search can do without, it reads at most this many for each purpose.
 SPARE_LOGS = 16
 # Each of these logs may show a fault of its own. Of many other logs, a few would add nothing.
 READY_CLIENTS = "ready clients"
 LATER = Reply(error="not requested yet")
-API_VERSIONS = ("api-versions",)
-API_RESOURCES = ("api-resources", "--namespaced", "--verbs=list", "--output=name")
-_NO_SUCH_GROUP = Reply(error="the server doesn't have a resource type in this group")
 
 
 class Replies:
     """The replies that are `known` so far, and the requests for the next round."""
 
-    def __init__(self, kubectl: Kubectl) -> None:
+    def __init__(self, api: Api) -> None:
         self.known: dict[Request, Reply] = {}
-        self._kubectl = kubectl
-        self._lister = Lister(kubectl)
+        self._api = api
         self._wanted: dict[Request, None] = {}
         self._spare = defaultdict[str, dict[Request, None]](dict)
 
     def ask(self, request: Request, *, spare: str = "") -> Reply:
         """Return the reply, or LATER. If the search can do without it, `spare` is its purpose."""
-        if request not in self.known and self._lacks_group(request):
-            self.known[request] = _NO_SUCH_GROUP
         if spare:
             self._spare[spare][request] = None
         else:
             self._wanted[request] = None
         return self.known.get(request, LATER)
-
-    def _lacks_group(self, request: Request) -> bool:
-        """Return True if a request must fail. kubectl would first repeat its whole discovery."""
-        versions = self.known.get(API_VERSIONS, LATER).output.split()
-        if not isinstance(request, Listing) or "," in request.kinds or not versions:
-            return False
-        _, _, group = split_kind(request.kinds)
-        # kubectl also accepts the start of a group.
-        return not any(version.startswith(group) for version in versions)
 
     def fetch(self) -> bool:
         """Make the requests that the search has noted. Return False if there are none."""
@@ -75,9 +55,4 @@ class Replies:
     def run(self, requests: Sequence[Request]) -> None:
         """Make some requests now, several at a time."""
         with ThreadPoolExecutor(AT_ONCE) as pool:
-            self.known.update(zip(requests, pool.map(self._send, requests), strict=True))
-
-    def _send(self, request: Request) -> Reply:
-        if isinstance(request, Listing):
-            return self._lister.get(request)
-        return self._kubectl.run(request)
+            self.known.update(zip(requests, pool.map(self._api.send, requests), strict=True))

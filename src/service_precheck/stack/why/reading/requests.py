@@ -6,15 +6,14 @@ ingress classes, for namespaces and for some custom kinds.
 
 import re
 from collections.abc import Iterable, Iterator
-from datetime import UTC, datetime
+from http import HTTPStatus
 
 from service_precheck.core.text import counted, listed
 from service_precheck.kubernetes.kinds import built_in, is_namespace
-from service_precheck.stack.inputs.kubectl import Kubectl, Reply
-from service_precheck.stack.inputs.listings import ALL_NAMESPACES, Listing
+from service_precheck.stack.inputs.api import Api
+from service_precheck.stack.inputs.requests import CustomKinds, Listing, Log, Reply, Request
 from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.objects.base import RELEASES, Object
-from service_precheck.stack.model.objects.parsing import BUILT_IN_GROUP
 from service_precheck.stack.model.objects.routers import ROUTE_KINDS
 from service_precheck.stack.model.objects.workload_kinds import (
     WORKLOAD_KINDS,
@@ -23,9 +22,8 @@ from service_precheck.stack.model.objects.workload_kinds import (
 )
 
 from .containers import LiveContainer
-from .replies import API_RESOURCES, API_VERSIONS, LATER, Replies, Request
+from .replies import LATER, Replies
 
-KINDS_PER_RUN = 25
 # The search lists the workloads that own pods themselves. It requests the others only if needed.
 LISTED_WORKLOADS = [
     kind for kind in WORKLOAD_KINDS if not kind.is_part and kind.lifetime is not Lifetime.SCHEDULE
@@ -36,72 +34,43 @@ _CONTROLLERS = [
     for kind in LISTED_WORKLOADS
     if not kind.is_custom and kind.lifetime is not Lifetime.POD
 ]
-# Only a request for a single kind arrives in pages, so each of the largest lists has its own. The
-# other kinds share one run of kubectl, because each run may have to log in.
-_LARGE = ("pods", "deployments")
-_SMALL = [kind for kind in _CONTROLLERS if kind not in _LARGE]
-KINDS = (*_LARGE, ",".join((*_SMALL, "services", "persistentvolumeclaims")))
-# Each of these has its own request, which may fail. Its pods are then workloads of their own.
+KINDS = ("pods", *_CONTROLLERS, "services", "persistentvolumeclaims")
+# A request for one of these may fail. Its pods are then workloads of their own.
 CUSTOM_KINDS = tuple(kind.resource for kind in LISTED_WORKLOADS if kind.is_custom)
 FLUX_KINDS = tuple(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items())
 # The argument of `kubectl get` for each kind.
 ROUTER_KINDS = {"ingress": "ingresses"} | {kind: f"{kind}s.{GATEWAY_GROUP}" for kind in ROUTE_KINDS}
 APPLICATIONS = "applications.argoproj.io"
 GITOPS_KINDS = (*FLUX_KINDS, APPLICATIONS)
-_FIRST = (*KINDS, "ingresses")
 # A log can name any number of namespaces.
 MAX_NAMESPACES = 20
 _KIND = re.compile(r"[a-z][a-z0-9-]*(\.[a-z0-9-]+)*")
 
 
 class Requests:
-    """The replies of kubectl. `home` is the namespace of the question, or "" if unknown."""
+    """The replies of the API server. `home` is the namespace of the question."""
 
-    def __init__(self, kubectl: Kubectl, namespace: str, *, logs: bool) -> None:
-        """Read a namespace, by default that of kubectl's context. Raises UsageError."""
-        self._replies = Replies(kubectl)
+    def __init__(self, api: Api, namespace: str, *, logs: bool) -> None:
+        """Read a namespace. Raises UsageError."""
+        self._replies = Replies(api)
         self._reads_logs = logs
         self._lacks_log = False
-        self._alike: dict[str, Request] = {}
+        self._alike: dict[str, Log] = {}
         # If kubectl fails to get one of these, the answer has a note.
         self._noted = dict.fromkeys(("logs", "events", "configmaps"))
         self._additions: dict[Request, None] = {}
-        self._read_first(namespace)
         self.home = namespace
-        if not namespace:
-            self._adopt_default_namespace()
         self._namespaces = {self.home: _basics(self.home)}
-        # The first round has shown which custom kinds the cluster may have.
-        self.include(self.home)
-        for kind in ROUTER_KINDS.values():
+        for kind in (*KINDS, *CUSTOM_KINDS, *ROUTER_KINDS.values()):
             self.get(kind, self.home)
         for kind in GITOPS_KINDS:
             self.everywhere(kind, ())
         self.fetch()
-
-    def _read_first(self, namespace: str) -> None:
-        requests = [Listing(kinds, namespace) for kinds in _FIRST]
-        self._replies.run([*requests, API_VERSIONS])
-        for kinds in KINDS:
-            reply = self._replies.known[Listing(kinds, namespace)]
+        for kind in KINDS:
+            reply = self._replies.ask(Listing(kind, self.home))
             if reply.error:
-                raise reply.failure(kinds)
-
-    def _adopt_default_namespace(self) -> None:
-        """Take `home` from the first replies, and file them under that name."""
-        known = self._replies.known
-        objects = []
-        for kinds in _FIRST:
-            objects += known[Listing(kinds, "")].objects
-        if not objects:
-            # Even an empty namespace has an account, which shows its name.
-            accounts = Listing("serviceaccounts", "")
-            self._replies.run([accounts])
-            objects = known[accounts].objects
-        if objects:
-            self.home = objects[0].namespace
-        for kinds in _FIRST:
-            known[Listing(kinds, self.home)] = known.pop(Listing(kinds, ""))
+                raise reply.failure(kind)
+        self.prefetch(self.home)
 
     def fetch(self) -> bool:
         """Make the requests that the search has noted. Return False if there are none."""
@@ -166,11 +135,11 @@ class Requests:
             found += self._replies.ask(request).objects
         return found
 
-    def get(self, kind: str, namespace: str, *options: str) -> list[Object]:
+    def get(self, kind: str, namespace: str, *, labels: str = "", fields: str = "") -> list[Object]:
         """Return the objects of another kind. The list is empty if they are unknown."""
-        return self._replies.ask(Listing(kind, namespace, options)).objects
+        return self._replies.ask(Listing(kind, namespace, labels=labels, fields=fields)).objects
 
-    def find(self, kind: str, namespace: str, *options: str) -> list[Object] | None:
+    def find(self, kind: str, namespace: str, *, labels: str = "") -> list[Object] | None:
         """Return the objects of a kind that the user may be unable to read, or None if unknown.
 
         `kind` may be any text. This never requests a kind of the core group, such as Secrets.
@@ -179,7 +148,7 @@ class Requests:
         if not _KIND.fullmatch(kind) or (known and not known.group):
             return None
         self._noted[kind] = None
-        reply = self._replies.ask(Listing(kind, namespace, options))
+        reply = self._replies.ask(Listing(kind, namespace, labels=labels))
         return None if reply.error else reply.objects
 
     def readable(self, kind: str, namespace: str) -> list[Object]:
@@ -188,7 +157,7 @@ class Requests:
 
     def everywhere(self, kind: str, fallback: Iterable[str]) -> list[Object]:
         """Return the objects of a kind in all namespaces, or else in the `fallback` namespaces."""
-        reply = self._replies.ask(Listing(kind, options=(ALL_NAMESPACES,)))
+        reply = self._replies.ask(Listing(kind))
         if reply is LATER or reply.lacks_kind or not reply.error:
             return reply.objects
         found = []
@@ -198,20 +167,14 @@ class Requests:
 
     def custom_resources(self) -> list[Reply]:
         """Return replies that contain the objects of all custom kinds in `home`."""
-        versions = self._replies.ask(API_VERSIONS).output.split()
-        if all(BUILT_IN_GROUP.fullmatch(version.partition("/")[0]) for version in versions):
-            return []
-        discovery = self._replies.ask(API_RESOURCES)
-        names = filter(_KIND.fullmatch, discovery.output.split())
-        kinds = [name for name in names if not BUILT_IN_GROUP.fullmatch(name.partition(".")[2])]
+        discovery = self._replies.ask(CustomKinds())
+        kinds = list(filter(_KIND.fullmatch, discovery.output.split()))
         if not kinds:
-            return [Reply(error=discovery.error)]
-        # kubectl requests one kind after the other.
-        shares = (kinds[at : at + KINDS_PER_RUN] for at in range(0, len(kinds), KINDS_PER_RUN))
-        return [self._replies.ask(Listing(",".join(share), self.home)) for share in shares]
+            return [discovery]
+        return [self._replies.ask(Listing(kind, self.home)) for kind in kinds]
 
     def lacks_kind(self, kind: str, namespace: str) -> bool:
-        """Return True if kubectl reports that the cluster does not have a custom kind."""
+        """Return True if the cluster does not have a custom kind."""
         if built_in(kind) or not _KIND.fullmatch(kind):
             return False
         return self._replies.ask(Listing(kind, namespace)).lacks_kind
@@ -235,7 +198,7 @@ class Requests:
             if not spare:
                 self._lacks_log = True
             return ""
-        own = _log_request(container, since, previous=previous)
+        own = Log(container.pod.namespace, container.pod.name, container.name, previous, since)
         shared = own
         if like:
             shared = self._alike.setdefault(like, own)
@@ -274,11 +237,13 @@ class Requests:
 
     def _failures(self, word: str) -> Iterator[Reply]:
         for request, reply in self._replies.known.items():
-            subject = request.kinds if isinstance(request, Listing) else request[0]
+            subject = request.kinds if isinstance(request, Listing) else "logs"
+            if isinstance(request, CustomKinds):
+                continue
             if subject != word or not reply.error or reply.lacks_kind:
                 continue
             # The kubelet rejects a request for the log of a container that is just being replaced.
-            if "BadRequest" not in reply.error:
+            if reply.status != HTTPStatus.BAD_REQUEST:
                 yield reply
 
 
@@ -291,13 +256,3 @@ def only[SomeObject: Object](
 
 def _basics(namespace: str) -> list[Request]:
     return [Listing(kinds, namespace) for kinds in KINDS]
-
-
-def _log_request(container: LiveContainer, since: float, *, previous: bool) -> Request:
-    pod = container.pod
-    options = [f"--container={container.name}", f"--namespace={pod.namespace}", "--tail=200"]
-    if previous:
-        options.append("--previous")
-    if since:
-        options.append(f"--since-time={datetime.fromtimestamp(since, UTC):%Y-%m-%dT%H:%M:%SZ}")
-    return "logs", pod.name, *options

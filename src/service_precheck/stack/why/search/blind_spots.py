@@ -6,7 +6,7 @@ The role `view` does not cover most operators, so their objects get only a note.
 
 from collections.abc import Iterable, Iterator
 
-from service_precheck.stack.inputs.listings import ALL_NAMESPACES, Listing
+from service_precheck.stack.inputs.requests import Listing
 from service_precheck.stack.model.api.meta import Reference, plural
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
@@ -40,12 +40,15 @@ def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[
     for resource in examined:
         needed += _needed_for(cluster, resource)
     unreadable = filter(cluster.requests.is_unreadable, dict.fromkeys(needed))
-    return [_blind_spot(cluster, listing) for listing in unreadable]
+    return list(dict.fromkeys(_blind_spot(cluster, listing) for listing in unreadable))
 
 
 def _blind_spot(cluster: Cluster, listing: Listing) -> BlindSpot:
-    words = " ".join(("get", listing.kinds, *listing.options))
-    return BlindSpot(listing.kinds, listing.namespace, cluster.command(listing.namespace, words))
+    words = f"get {listing.kinds}"
+    if listing == Listing(APPLICATIONS):
+        words += " --all-namespaces"
+    name = "workloads" if listing.kinds in KINDS else listing.kinds.partition(".")[0]
+    return BlindSpot(name, listing.namespace, cluster.command(listing.namespace, words))
 
 
 def _below(cluster: Cluster, release: Release) -> Iterator[Listing]:
@@ -90,4 +93,4 @@ def _applications(cluster: Cluster, likely_namespace: str) -> Listing:
     likely = Listing(APPLICATIONS, likely_namespace)
     if cluster.requests.is_unreadable(likely):
         return likely
-    return Listing(APPLICATIONS, options=(ALL_NAMESPACES,))
+    return Listing(APPLICATIONS)

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from service_precheck.core.errors import UsageError, closest, invalid
 from service_precheck.kubernetes.kinds import built_in, split_kind
-from service_precheck.stack.inputs.listings import Listing
+from service_precheck.stack.inputs.requests import Listing
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import RELEASES, Object
 from service_precheck.stack.model.objects.operators.applications import Application
@@ -95,8 +95,8 @@ def asked(cluster: Cluster, text: str) -> Topic:
 
 def selected(cluster: Cluster, selector: str) -> list[Workload]:
     """Return the workloads that match a label selector, or whose pods do. Raises UsageError."""
-    kinds, option = ",".join(KINDS), f"--selector={selector}"
-    matches = cluster.settled(lambda: cluster.requests.get(kinds, cluster.home, option))
+    kinds = ",".join(KINDS)
+    matches = cluster.settled(lambda: cluster.requests.get(kinds, cluster.home, labels=selector))
     known = only(Workload, (cluster.stack.get(match.reference) for match in matches))
     owners = set(map(cluster.stack.owner, known))
     if found := [workload for workload in active(cluster) if workload in owners]:

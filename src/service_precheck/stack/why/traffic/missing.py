@@ -91,8 +91,8 @@ def no_service(cluster: Cluster, place: Place, waiter: Object) -> Diagnosis:
             sentence = f"{cause.sentence}, only {workload}"
             advice = f"then create a Service for {workload}"
             return replace(cause, sentence=sentence, objects=(place.reference,), advice=advice)
-    everywhere = "--all-namespaces", f"--field-selector=metadata.name={name}"
-    others = [namesake.namespace for namesake in cluster.requests.get("services", "", *everywhere)]
+    namesakes = cluster.requests.get("services", "", fields=f"metadata.name={name}")
+    others = [namesake.namespace for namesake in namesakes]
     if others:
         # Such a Service may be the database of production, or of another team.
         sentence = f"{cause.sentence}, but there is one in namespace {first_few(others)}"

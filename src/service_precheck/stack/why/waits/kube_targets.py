@@ -144,7 +144,7 @@ class KubeTarget:
         spec, namespace = self._spec, self._namespace
         if spec.name:
             return self._cluster.resources(spec.kind, namespace, spec.name)
-        selected = self._cluster.requests.find(spec.kind, namespace, f"--selector={spec.selector}")
+        selected = self._cluster.requests.find(spec.kind, namespace, labels=spec.selector)
         if selected is None:
             return []
         return [resource.with_default_namespace(namespace) for resource in selected]
@@ -153,9 +153,10 @@ class KubeTarget:
         if self._spec.name:
             references = [Reference(kind.group, kind.name, self._namespace, self._spec.name)]
         else:
-            selector = f"--selector={self._spec.selector}"
             plural = f"{kind.plural}.{kind.group}".removesuffix(".")
-            selected = self._cluster.requests.get(plural, self._namespace, selector)
+            selected = self._cluster.requests.get(
+                plural, self._namespace, labels=self._spec.selector
+            )
             references = [resource.reference for resource in selected]
         return list(filter(None, map(self._cluster.stack.get, references)))
 
