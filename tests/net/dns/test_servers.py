@@ -57,7 +57,7 @@ def test_all_types_of_records(enter: Enter, kind: type[Authoritative]) -> None:
     server = enter(kind())
     records = {
         "A": ["192.0.2.1", "192.0.2.2"],
-        "AAAA": ["2001:db8::1", "::ffff:0:1"],
+        "AAAA": ["2001:db8::1", "::ffff:0.0.0.1"],
         "TXT": ['"one two"', '"three"'],
         "SRV": ["0 10 5432 db-0.example.", "1 0 5432 db-1.example."],
         "NS": ["ns1.example.", "ns2.example."],
