@@ -1,5 +1,6 @@
 """What the search finds: subjects that are not up, causes, and the steps between them."""
 
+import math
 from dataclasses import dataclass, field, replace
 
 from service_precheck.core.causes import Cause
@@ -11,6 +12,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.target import Target
 
 from .cause_kinds import CauseKind
+from .outlook import Outlook
 from .words import first_few
 
 # An object, or only its name if it does not exist or has not been requested.
@@ -109,6 +111,7 @@ class Diagnosis:
     quotes: the events or the status of an object that has no step of its own, without secrets.
     missing_in: the namespace that lacks an object, if creating one would help. Otherwise "".
     products: the objects that are missing, empty or off. The search goes on to their producers.
+    outlook: whether the cause can go away without a fix.
     """
 
     kind: CauseKind
@@ -120,6 +123,11 @@ class Diagnosis:
     quotes: tuple[str, ...] = field(default=(), compare=False)
     missing_in: str = field(default="", compare=False)
     products: tuple[Reference, ...] = field(default=(), compare=False)
+    outlook: Outlook = field(default=Outlook.OPEN, compare=False)
+
+    def with_outlook(self, outlook: Outlook) -> Diagnosis:
+        """Return the same cause with another outlook."""
+        return replace(self, outlook=outlook)
 
 
 # What is in the way of a target: other subjects, or causes.
@@ -141,6 +149,9 @@ class Step:
     waits: False if the subject can start all the same, so that the step is not part of a deadlock.
     is_limited: True if `#on-timeout=start` or the one-minute rule of `auto` will end this wait.
     reported: the gate's cause if the step rests on its log, or None.
+    by_gate: True if a gate waits here.
+    true_at: the last time at which the step was certainly true. A status shows only the last
+        attempt, and the next may succeed. It is infinite for a present state, and 0 for a guess.
     """
 
     subject: Subject
@@ -154,10 +165,20 @@ class Step:
     reported: Cause | None = None
     awaited: Target | None = field(default=None, compare=False, repr=False)
     is_limited: bool = False
+    by_gate: bool = field(default=False, compare=False)
+    true_at: float = field(default=math.inf, compare=False)
 
     def __post_init__(self) -> None:
         # Even Kubernetes repeats secrets, such as the options of a mount.
         object.__setattr__(self, "quotes", tuple(map(without_values, self.quotes)))
+
+    def as_of(self, time: float) -> Step:
+        """Return the step for evidence that is no newer than a time."""
+        return replace(self, true_at=min(self.true_at, time))
+
+    def as_guess(self) -> Step:
+        """Return the step for a subject that may come up although this stays true."""
+        return self.as_of(0)
 
     @property
     def kind(self) -> CauseKind | None:

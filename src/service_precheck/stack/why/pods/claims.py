@@ -7,6 +7,7 @@ from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Claim
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.outlook import Outlook
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -29,6 +30,12 @@ def unbound(cluster: Cluster, claim: Claim, user: Workload) -> Diagnosis | None:
     return replace(_cause_in(cluster, event, claim, user), quotes=(event.message,))
 
 
+def last_report(cluster: Cluster, claim: Claim) -> float:
+    """Return the time of the event that `unbound` rests on, or 0."""
+    event = _main_event(cluster, claim)
+    return event.time if event else 0
+
+
 def _main_event(cluster: Cluster, claim: Claim) -> Event | None:
     """Return the last failure, or else the last event. A failing provisioner reports both."""
     events = cluster.events(claim, "involvedObject.kind=PersistentVolumeClaim")
@@ -40,14 +47,15 @@ def _main_event(cluster: Cluster, claim: Claim) -> Event | None:
 
 def _cause_in(cluster: Cluster, event: Event, claim: Claim, user: Workload) -> Diagnosis:
     if found := _NO_CLASS.search(event.message):
-        return _no_class(cluster, claim, found[1])
+        return _no_class(cluster, claim, found[1]).with_outlook(Outlook.LASTING)
     if found := _RESERVED.search(event.message):
         return _reserved(cluster, claim, found[1])
     cause = _without_volume(cluster, claim, user, may_be_slow="Failed" not in event.reason)
     if cause.kind is CauseKind.STORAGE and "no storage class" in event.message:
         command = cluster.command("", "get pv")
         advice = f"if a volume {_RELEASED} create a matching volume or a default storage class"
-        return replace(cause, command=command, advice=advice, missing_in=claim.namespace)
+        cause = replace(cause, command=command, advice=advice, missing_in=claim.namespace)
+        return cause.with_outlook(Outlook.LASTING)
     return cause
 
 

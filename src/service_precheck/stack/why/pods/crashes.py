@@ -6,6 +6,7 @@ from service_precheck.core.text import duration, listed
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.ports import probed_port
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.outlook import Outlook
 from service_precheck.stack.why.answer.steps import Advice, Step
 from service_precheck.stack.why.answer.words import times
 from service_precheck.stack.why.logs.quotes import errors_in, log_excerpt
@@ -18,6 +19,9 @@ from .explainer import WRONG_PROBE, ContainerExplainer, refused_port
 # If a container has ended for one of these reasons, its log does not explain why.
 REASONS_WITHOUT_LOG = ("OOMKilled", "StartError", "ContainerCannotRun")
 _SIGNALS = {137: "SIGKILL", 139: "SIGSEGV", 143: "SIGTERM"}
+# The words of the runtime, and the exit status of a shell, for a command that does not exist.
+_NO_COMMAND = re.compile(r'exec: ".*(not found|no such file|permission denied)')
+_NOT_FOUND_STATUS = 127
 # The runtime logs only `exec PATH: ERROR` if the kernel cannot run the command's file.
 _EXEC_ERRORS = {
     "no such file or directory": (
@@ -61,14 +65,15 @@ class CrashedContainer(ContainerExplainer):
         if limit := self._container.spec.resources.limits.get("memory"):
             sentence += f" at its limit of {limit}"
             action = "then raise the memory limit"
-        cause = self._cause(CauseKind.CRASH, sentence, self._edit(action))
+        cause = self._cause(CauseKind.CRASH, sentence, self._edit(action), outlook=Outlook.LASTING)
         last = self._log_excerpt()[-1:]
         return self._step(f"was OOMKilled{self._which}", cause, *last, caption="its log ends with")
 
     def _not_started(self) -> Step:
         message = self._container.end.message.rpartition("process: ")[2]
         message = message.removeprefix("error during container init: ").removesuffix(": unknown")
-        return self._cannot_run("cannot start", f"the command of {self._name}", message)
+        outlook = Outlook.HOPELESS if _NO_COMMAND.search(message) else Outlook.LASTING
+        return self._cannot_run("cannot start", f"the command of {self._name}", message, outlook)
 
     def _hook_failure(self) -> str:
         container = self._container
@@ -78,7 +83,12 @@ class CrashedContainer(ContainerExplainer):
 
     def _killed_by_hook(self, message: str) -> Step:
         sentence = f"the postStart hook of {self._name} fails, so the kubelet keeps killing it"
-        cause = self._cause(CauseKind.CONTAINER, sentence, self._edit("then correct the hook"))
+        cause = self._cause(
+            CauseKind.CONTAINER,
+            sentence,
+            self._edit("then correct the hook"),
+            outlook=Outlook.LASTING,
+        )
         return self._step(f"was killed{self._which}", cause, *self._container.quoted([message]))
 
     def _fatal_failure_of(self, probe: ProbeKind) -> str:
@@ -103,7 +113,9 @@ class CrashedContainer(ContainerExplainer):
             allowed = duration(container.time_allowed(probe))
             action = f"if it needs more than {allowed} to start, set a startup probe with more time"
         words = f"was restarted {times(container.restarts)}{self._which}"
-        cause = self._cause(CauseKind.PROBE, sentence, self._edit(action), self._logs)
+        cause = self._cause(
+            CauseKind.PROBE, sentence, self._edit(action), self._logs, outlook=Outlook.LASTING
+        )
         last = [f"its log: {line}" for line in self._log_excerpt()[-1:]]
         return self._step(words, cause, message, *last)
 
@@ -116,8 +128,15 @@ class CrashedContainer(ContainerExplainer):
         if errors := errors_in(quotes):
             evidence = (self._pod.namespace, self._container.image, status, *errors)
         advice = self._remedy(" ".join(quotes))
+        lacks_command = self._container.exit_code == _NOT_FOUND_STATUS or self._exec_error()
+        outlook = Outlook.HOPELESS if lacks_command else Outlook.LASTING
         cause = self._cause(
-            CauseKind.CRASH, self._exit_sentence(status), advice, self._logs, evidence
+            CauseKind.CRASH,
+            self._exit_sentence(status),
+            advice,
+            self._logs,
+            evidence,
+            outlook=outlook,
         )
         words = f"exited with status {status}{self._which}"
         return self._step(words, cause, *quotes, caption="its log ends with")
@@ -133,10 +152,15 @@ class CrashedContainer(ContainerExplainer):
             return f"{self._name} has failed with exit status {status}"
         return f"{self._name} keeps crashing with exit status {status}"
 
+    def _exec_error(self) -> str:
+        """Return advice if the kernel cannot run the command's file, or ""."""
+        found = re.fullmatch(r"exec \S+: (.+)", self.last_log().strip())
+        return _EXEC_ERRORS.get(found[1], "") if found else ""
+
     def _remedy(self, words: str) -> Advice:
         """Return advice if the log of a crash shows a common error, or ""."""
-        if found := re.fullmatch(r"exec \S+: (.+)", self.last_log().strip()):
-            return _EXEC_ERRORS.get(found[1], "")
+        if advice := self._exec_error():
+            return advice
         if name := self._service_link(words):
             return self._edit(
                 f"Kubernetes sets {name} to this tcp:// address; "

@@ -2,8 +2,10 @@
 
 import re
 
+from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.outlook import Outlook
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind
@@ -42,11 +44,13 @@ class Explainer:
         advice: Advice = "",
         command: str = "",
         evidence: tuple[str, ...] = (),
+        *,
+        outlook: Outlook = Outlook.OPEN,
     ) -> Diagnosis:
         objects = () if kind == CauseKind.STARTING else (self._workload.reference,)
         if not command:
             command = self._kubectl(f"describe pod {self._pod.name}")
-        return Diagnosis(kind, sentence, objects, command, advice, evidence)
+        return Diagnosis(kind, sentence, objects, command, advice, evidence, outlook=outlook)
 
     def _starting(self, state: str = "is starting", command: str = "") -> Diagnosis:
         # A workload that has a ready pod has started already.
@@ -58,11 +62,15 @@ class Explainer:
 
     def _event(self, *reasons: str, start: str = "", container: str = "") -> str:
         """Return the last warning about the pod with one of these reasons, or ""."""
+        event = self._last_event(*reasons, start=start, container=container)
+        return event.message if event else ""
+
+    def _last_event(self, *reasons: str, start: str = "", container: str = "") -> Event | None:
         for event in self._cluster.events(self._pod):
             is_wanted = event.reason in reasons and container in ("", event.container)
             if is_wanted and event.message.startswith(start):
-                return event.message
-        return ""
+                return event
+        return None
 
 
 class ContainerExplainer(Explainer):
@@ -97,10 +105,14 @@ class ContainerExplainer(Explainer):
         path = re.split("[?;]", self._container.probed_path(probe))[0]
         return f"the {probe} probe of {self._name} fails{f' at {path}' if path else ''}"
 
-    def _cannot_run(self, words: str, what: str, message: str, command: str = "") -> Step:
+    def _cannot_run(
+        self, words: str, what: str, message: str, outlook: Outlook, command: str = ""
+    ) -> Step:
         advice = self._edit("then correct the command or the image")
         evidence = (self._container.image, message)
-        cause = self._cause(CauseKind.CONTAINER, f"{what} cannot run", advice, command, evidence)
+        cause = self._cause(
+            CauseKind.CONTAINER, f"{what} cannot run", advice, command, evidence, outlook=outlook
+        )
         return self._step(f"{words}{self._which}", cause, *self._container.quoted([message]))
 
 

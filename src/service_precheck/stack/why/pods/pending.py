@@ -9,6 +9,7 @@ from service_precheck.stack.model.api.injection import COMPONENT_GATE, is_inject
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.outlook import Outlook
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, editable
 from service_precheck.stack.why.reading.containers import LiveContainer, containers_of
 from service_precheck.targets.app_image import APP_IMAGE
@@ -16,7 +17,8 @@ from service_precheck.targets.app_image import APP_IMAGE
 from .explainer import MOMENT, STUCK, Explainer
 from .missing import missing_in_message, reference_to
 
-_IMAGE_REASONS = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName")
+_NEVER_PULLED = ("ErrImageNeverPull", "InvalidImageName")
+_IMAGE_REASONS = ("ErrImagePull", "ImagePullBackOff", *_NEVER_PULLED)
 _POLICY = Reference(
     "admissionregistration.k8s.io", "mutatingadmissionpolicy", "", "service-precheck"
 )
@@ -31,6 +33,14 @@ _FIRST_MOUNT = 15
 _NO_IMAGE_VOLUMES = 'failed to mkdir ""'
 # A registry requires credentials, or rejects them.
 _DENIED = re.compile(r"authoriz|authenticat|credentials|denied|forbidden", re.IGNORECASE)
+# Any other failure of a pull, such as a timeout or a rate limit, may pass.
+_REFUSED = re.compile(
+    r"(?i)not found|manifest unknown|denied|unauthorized|forbidden|no basic auth|no such host"
+)
+# The kubelet tries to create a container again within this many seconds, and to pull an image
+# within that many. It drops the events of a pod that has had many.
+_CREATE_ROUND = 20
+_PULL_ROUND = 330
 
 
 class PendingPod(Explainer):
@@ -43,17 +53,23 @@ class PendingPod(Explainer):
         message = container.waiting.message
         words = f"cannot start{container.which}"
         if cause := missing_in_message(self._cluster, message, self._workload):
-            return self._step(words, cause, message)
+            return self._step(words, cause, message).as_of(self._cluster.now - _CREATE_ROUND)
         if _NO_IMAGE_VOLUMES in message and self._mounts_image(container):
             return self._old_runtime(container)
         sentence = f"the kubelet cannot create a container of {self._name}"
         advice: Advice = f"then correct {editable(self._workload)}"
+        outlook = Outlook.OPEN
         if "runAsNonRoot" in message:
+            outlook = Outlook.HOPELESS
             sentence = f"{self._name} must not run as root, but its image names no other user ID"
             advice = self._edit("then set runAsUser")
         quotes = container.quoted([message.partition(" (pod: ")[0]])
         cause = self._cause(
-            CauseKind.CONTAINER, sentence, advice, evidence=(container.image, *quotes)
+            CauseKind.CONTAINER,
+            sentence,
+            advice,
+            evidence=(container.image, *quotes),
+            outlook=outlook,
         )
         return self._step(words, cause, *quotes)
 
@@ -79,9 +95,8 @@ class PendingPod(Explainer):
 
     def _no_image(self, container: LiveContainer) -> Step:
         image = self._missing_image(container)
-        message = self._event("Failed", start=f'Failed to pull image "{image}"')
-        if not message:
-            message = container.waiting.message
+        event = self._last_event("Failed", start=f'Failed to pull image "{image}"')
+        message = event.message if event else container.waiting.message
         action = "then correct the image or imagePullSecrets"
         if "dial tcp" in message:
             action = "then check the node's access to the registry, or correct the image"
@@ -100,7 +115,12 @@ class PendingPod(Explainer):
             cause = replace(cause, products=self._pod.pull_secrets)
         # Each layer of the container runtime repeats the image before it adds its own words.
         reason = message.rpartition('": ')[2]
-        return self._step(f"cannot start{container.which}", cause, reason)
+        tried = max(event.time if event else 0, self._cluster.now - _PULL_ROUND)
+        if container.waiting.reason in _NEVER_PULLED:
+            cause, tried = cause.with_outlook(Outlook.REFUSED), self._cluster.now - _CREATE_ROUND
+        elif _REFUSED.search(reason.replace(image, "")):
+            cause = cause.with_outlook(Outlook.REFUSED)
+        return self._step(f"cannot start{container.which}", cause, reason).as_of(tried)
 
     def not_set_up(self) -> list[Step]:
         """Explain why the kubelet has not begun with the pod's containers."""
@@ -129,23 +149,24 @@ class PendingPod(Explainer):
             )
         return self._step(f"has been {doing} for {self._cluster.since(begun)}", cause)
 
-    def _mount_failures(self) -> list[str]:
+    def _mount_failures(self) -> list[Event]:
         """Return the warnings from the kubelet's last round over the volumes, the newest first."""
         events = list(filter(_is_mount_failure, self._cluster.events(self._pod)))
-        return [event.message for event in events if event.time > events[0].time - _MOUNT_ROUND]
+        return [event for event in events if event.time > events[0].time - _MOUNT_ROUND]
 
-    def _not_mounted(self, failures: list[str]) -> list[Step]:
+    def _not_mounted(self, failures: list[Event]) -> list[Step]:
         """Return a step for each object that a volume lacks, or else for the newest failure."""
         steps: dict[Diagnosis, Step] = {}
-        for message in failures:
-            if cause := missing_in_message(self._cluster, message, self._workload):
-                steps.setdefault(cause, self._step("cannot start", cause, message))
+        for event in failures:
+            if cause := missing_in_message(self._cluster, event.message, self._workload):
+                step = self._step("cannot start", cause, event.message)
+                steps.setdefault(cause, step.as_of(event.time))
         if steps:
             return list(steps.values())
         cause = self._cause(CauseKind.STORAGE, f"a volume of {self._name} cannot be mounted")
         if self._cluster.now - self._pod.created < _FIRST_MOUNT:
             cause = self._starting()
-        return [self._step("cannot start", cause, failures[0])]
+        return [self._step("cannot start", cause, failures[0].message)]
 
     def down_as_a_whole(self) -> Step:
         """Explain why the pod is not ready, although none of its containers has a problem."""

@@ -8,16 +8,19 @@ from service_precheck.stack.model.objects.pods import Claim, Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import as_selector
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.outlook import Outlook
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step
 from service_precheck.stack.why.reading.cluster import Cluster
 
-from .claims import unbound
+from .claims import last_report, unbound
 from .explainer import MOMENT, STUCK, Explainer
 from .missing import missing, reference_to
 
 # A node for which the scheduler gives one of these reasons may have the right labels.
 _NOT_LABELS = re.compile(r"unschedulable|free ports|pod affinity|anti-affinity|topology|[vV]olume")
 _SHORTAGE = re.compile(r"Insufficient ([\w./-]*\w)")
+# The Cluster Autoscaler and Karpenter announce a node with these events.
+_NEW_NODE = ("TriggeredScaleUp", "Nominated")
 # The rest of the message is about the scheduler's attempts to make room.
 _APPENDIX = re.compile(r" (?:preemption:|no new claims to deallocate)")
 
@@ -54,7 +57,7 @@ class UnscheduledPod(Explainer):
         if cause is None:
             return []
         words = f"is not scheduled, because its PVC {name} is not bound"
-        return [self._step(words, cause, *cause.quotes)]
+        return [self._step(words, cause, *cause.quotes).as_of(last_report(self._cluster, claim))]
 
     def _diagnose(self) -> Diagnosis:
         spec = self._pod.pod
@@ -66,9 +69,13 @@ class UnscheduledPod(Explainer):
         if not self._message:
             kind = CauseKind.STARTING if self._age < MOMENT else CauseKind.SCHEDULING
             return self._cause(kind, f"{self._name} waits for the scheduler {spec.scheduler_name}")
-        if self._age < 5 * STUCK and self._cluster.events(self._pod, "reason=TriggeredScaleUp"):
+        if self._age < 5 * STUCK and self._is_promised_a_node():
             return self._cause(CauseKind.STARTING, f"{self._name} waits for a new node")
-        return self._cause_in_message()
+        return self._cause_in_message().with_outlook(Outlook.UNSCHEDULABLE)
+
+    def _is_promised_a_node(self) -> bool:
+        events = [self._cluster.events(self._pod, f"reason={reason}") for reason in _NEW_NODE]
+        return any(events)
 
     def _cause_in_message(self) -> Diagnosis:
         # The scheduler lists the reasons of all nodes. A shortage is the cause on those that passed

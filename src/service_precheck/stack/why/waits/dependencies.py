@@ -207,7 +207,8 @@ class Dependencies:
     def _named_step(self, name: str, blocker: Blocker) -> Step:
         subject = self._cluster.subject(self._container.pod)
         quotes = blocker.quotes if isinstance(blocker, Diagnosis) else ()
-        return Step(subject, self._words.format(name), blocker, quotes, target=name)
+        step = Step(subject, self._words.format(name), blocker, quotes, target=name)
+        return replace(step, by_gate=self._container.is_gate)
 
     def _choices(self, target: Target, blockers: Blockers) -> list[Step]:
         """Return the steps to blockers of which only one must go."""

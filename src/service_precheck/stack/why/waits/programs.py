@@ -64,7 +64,7 @@ def in_command(cluster: Cluster, container: LiveContainer) -> list[Step]:
     steps = Dependencies(cluster, container, words).follow_all(targets)
     if steps and _is_busy(cluster.requests.log(container)):
         return []
-    return steps
+    return list(map(Step.as_guess, steps))
 
 
 def _is_busy(log: str) -> bool:
@@ -139,7 +139,10 @@ def in_log(
         if found and state and _is_history(cluster, container, failure, log):
             continue
         steps += _with_quotes(found, _quotes(cluster, container, failure, log))
-    return steps
+    if container.is_crashing(cluster.now) or (container.is_looping and not state):
+        return steps
+    # A program that is only slow may complain about a host that it can do without.
+    return list(map(Step.as_guess, steps))
 
 
 def _with_quotes(steps: list[Step], quotes: tuple[str, ...]) -> list[Step]:

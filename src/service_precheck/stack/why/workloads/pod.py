@@ -53,7 +53,8 @@ def _init_steps(cluster: Cluster, first: LiveContainer, later: list[LiveContaine
     steps = _container_steps(cluster, first)
     for container in later:
         if first.running_since and container.is_gate:
-            steps += gates.later(cluster, container)
+            # The present container may create what they need.
+            steps += map(Step.as_guess, gates.later(cluster, container))
     return steps
 
 
@@ -131,6 +132,12 @@ def _awaited_while_unready(cluster: Cluster, container: LiveContainer, log: str)
 
 def crash_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
     """Return why a container has ended. If its log blames a Service, go on there."""
+    # A container that could not even start has no time for that.
+    tried = container.end.started_at or container.ended
+    return [step.as_of(tried) for step in _reasons_for_crash(cluster, container)]
+
+
+def _reasons_for_crash(cluster: Cluster, container: LiveContainer) -> list[Step]:
     crashed = CrashedContainer(cluster, container)
     if container.end.reason in REASONS_WITHOUT_LOG:
         return [crashed.step()]

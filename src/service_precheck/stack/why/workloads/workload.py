@@ -56,9 +56,10 @@ def _present_steps(cluster: Cluster, workload: Workload, pod_name: str) -> list[
     else:
         pods = cluster.current_pods(workload)
     if samples := _samples(_down_pods(cluster, workload, pods)):
-        steps = []
+        steps: list[Step] = []
         for pod in samples:
-            steps += pod_steps(cluster, pod)
+            own = pod_steps(cluster, pod)
+            steps += own if cluster.has_new_template(pod) else map(Step.as_guess, own)
         if failure := failed_update(cluster, workload):
             return [*steps, failure]
         return _redirect_if_outdated(cluster, workload, pod_name, samples[0], steps)
