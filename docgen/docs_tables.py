@@ -37,6 +37,7 @@ from service_precheck.cli import (
     lint,
     monitor,
     rbac,
+    rollout,
     why,
 )
 from service_precheck.stack.lint.findings import DESCRIPTIONS
@@ -59,6 +60,7 @@ SUBCOMMAND_OPTIONS = {
     "check": check.OPTIONS,
     "explain": explain.OPTIONS,
     "lint": lint.OPTIONS,
+    "rollout": rollout.OPTIONS,
     "why": why.OPTIONS,
     "monitor": monitor.OPTIONS,
     "graph": graph.OPTIONS,

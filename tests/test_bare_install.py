@@ -141,7 +141,7 @@ def test_each_subcommand(bare: Environment) -> None:
             if done.status != 0:
                 assert (done.status, CLI in done.stderr) == (2, True), done.stderr
                 refused.add(name)
-    assert refused == {"completion", "graph", "lint", "why"}
+    assert refused == {"completion", "graph", "lint", "rollout", "why"}
 
 
 @pytest.mark.parametrize(

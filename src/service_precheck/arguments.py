@@ -87,6 +87,7 @@ SUBCOMMANDS = {
     "check": "probe each target once and print all results",
     "monitor": "watch targets while an application runs, and report their health",
     "explain": "show what a target checks, without connecting to it",
+    "rollout": "follow a release, and stop early with the cause if it is broken",
     "why": "explain why a workload is not ready",
     "lint": "find problems in how workloads wait for their dependencies",
     "graph": "show the dependencies between workloads, and their start order",

@@ -78,7 +78,7 @@ def test_options_reach_kubectl(tmp_path: Path) -> None:
                 "NAMESPACE"
             ),
         ),
-        ("-A", "this explains one namespace at a time; write -n NAMESPACE"),
+        ("-A web", "-A explains all workloads; for some of them, write -n NAMESPACE"),
         ("web api", "there is more than one name; write one, or none for the whole namespace"),
         (
             "postgres://a:hunter2@db",

@@ -1,6 +1,5 @@
 """`lint` reports a gate that `auto` ends with status 2, but only if the manifests prove it."""
 
-
 import pytest
 
 from harness.builders import Json, annotated, graph_of, pod, verdicts, with_pod, workload

@@ -8,7 +8,7 @@ from service_precheck.core.errors import invalid
 from service_precheck.system import extras
 from service_precheck.system.environment import command_name
 
-IN_EXTRA_CLI = ("completion", "graph", "lint", "why")
+IN_EXTRA_CLI = ("completion", "graph", "lint", "rollout", "why")
 _OVERVIEW = """\
 Wait until the servers in your application's variables work, then start it:
   precheck -- my-app

@@ -1,60 +1,27 @@
 """`precheck why`: explain why the workloads in a cluster are not ready."""
 
+# The help and the completion need only the options, and must not wait for the model of a stack.
+# ruff: noqa: PLC0415
+
 import re
 from collections.abc import Mapping, Sequence
 
 from service_precheck.core.errors import invalid
-from service_precheck.kubernetes.kinds import built_in, is_namespace
-from service_precheck.kubernetes.selector import check_selector
-from service_precheck.stack.inputs.api import connected
-from service_precheck.stack.why.answer import show
-from service_precheck.stack.why.answer.answer import Conclusion
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.search.question import RELEASE_KINDS
-from service_precheck.stack.why.search.search import why
+from service_precheck.kubernetes.kinds import built_in
 from service_precheck.targets.option import Option
-from service_precheck.targets.values import FLAG, PATH, TEXT, ValueKind, choice
+from service_precheck.targets.values import FLAG, choice
 
+from .cluster_options import CLUSTER_OPTIONS, LABELS, NAMESPACE
 from .syntax import Syntax
 
-
-def _namespace(text: str) -> str:
-    if not is_namespace(text):
-        advice = "use lower-case letters and digits, with - between them"
-        raise invalid("this is not a valid namespace", advice)
-    return text
-
-
-def _selector(text: str) -> str:
-    try:
-        check_selector(text)
-    except ValueError as error:
-        raise invalid(str(error), "write a label selector, such as app=shop") from None
-    return text
-
-
-FORMATS = {"text": show.text, "json": show.as_json, "mermaid": show.mermaid}
-EXIT_STATUSES = {
-    Conclusion.UP: 0,
-    Conclusion.STARTING: 1,
-    Conclusion.BROKEN: 1,
-    Conclusion.UNKNOWN: 2,
-}
 OPTIONS = (
+    NAMESPACE,
+    Option("all-namespaces", FLAG, "explain the whole cluster, and name each cause once", False),
     Option(
-        "namespace",
-        ValueKind("NAME", _namespace),
-        "the namespace (default: that of kubectl's context)",
+        "selector", LABELS, "explain the workloads or pods with these labels, in place of a name"
     ),
-    Option(
-        "selector",
-        ValueKind("LABELS", _selector),
-        "explain the workloads or pods with these labels, in place of a name",
-    ),
-    Option("context", TEXT, "the context of kubectl (default: its current one)"),
-    Option("kubeconfig", PATH, "the kubeconfig file (default: the one that kubectl uses)"),
-    Option("output", choice(*FORMATS), "the format of the answer", "text"),
-    Option("no-logs", FLAG, "do not read the logs of containers", False),
+    Option("output", choice("text", "json", "mermaid"), "the format of the answer", "text"),
+    *CLUSTER_OPTIONS,
 )
 DESCRIPTION = """\
 Explain why a workload is not ready. If it waits for another workload, follow
@@ -62,6 +29,7 @@ the chain of dependencies to the root cause. Without a name, check the whole
 namespace. This command uses the kubectl on your PATH, and changes nothing.
 
   kubectl precheck why shop -n production
+  kubectl precheck why -A
 
 The exit status is 0 if everything is up, and 1 if something is not. It is 2 if
 the input is invalid, if the namespace has no active workloads, or if kubectl
@@ -72,22 +40,34 @@ SYNTAX = Syntax("why", "[OPTIONS] [KIND/NAME | NAME]", DESCRIPTION, OPTIONS)
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the answer, and return the exit status."""
-    if {"-A", "--all-namespaces"} & set(arguments):
-        problem = "this explains one namespace at a time"
-        raise invalid(problem, "write -n NAMESPACE")
     parsed = SYNTAX.read(arguments)
+    from service_precheck.stack.inputs.api import connected
+    from service_precheck.stack.why.answer import show
+    from service_precheck.stack.why.answer.answer import Conclusion
+    from service_precheck.stack.why.reading.cluster import Cluster
+    from service_precheck.stack.why.search.everywhere import why_everywhere
+    from service_precheck.stack.why.search.search import why
+
     options, question = parsed.options, _question(parsed.operands)
-    if question and options["selector"]:
+    selector, logs = options["selector"] or "", not options["no-logs"]
+    if question and selector:
         raise invalid("there is both a name and a selector", "write only one of them")
+    if options["all-namespaces"] and (question or selector):
+        raise invalid("-A explains all workloads", "for some of them, write -n NAMESPACE")
     with connected(options["context"], options["kubeconfig"]) as api:
-        cluster = Cluster(api, options["namespace"] or "", logs=not options["no-logs"])
-        answer = why(cluster, question, options["selector"] or "")
-    print(*FORMATS[options["output"]](answer), sep="\n")
-    return EXIT_STATUSES[answer.verdict]
+        if options["all-namespaces"]:
+            answer = why_everywhere(api, logs=logs)
+        else:
+            answer = why(Cluster(api, options["namespace"] or "", logs=logs), question, selector)
+    forms = {"text": show.text, "json": show.as_json, "mermaid": show.mermaid}
+    print(*forms[options["output"]](answer), sep="\n")
+    return {Conclusion.UP: 0, Conclusion.UNKNOWN: 2}.get(answer.verdict, 1)
 
 
 def _question(operands: Sequence[tuple[str, str]]) -> str:
     """Return NAME, KIND/NAME, or "" for the whole namespace. Accept kubectl's spellings."""
+    from service_precheck.stack.why.search.question import RELEASE_KINDS
+
     names = [name for name, _ in operands]
     if names in ([], ["."]):
         return ""

@@ -163,7 +163,7 @@ def test_the_custom_kinds():
 )
 def test_a_page_fails(second_page, message):
     """No command continues with half of the pods. Only a missing permission blames the role."""
-    for read in (read_cluster, lambda api, name: Requests(api, name, logs=False)):
+    for read in (read_cluster, lambda api, name: Requests(api, [name], logs=False)):
         proxy = FakeProxy({PODS: [page("first", **{"continue": TOKEN}), second_page()]})
         with pytest.raises(UsageError, match=message) as raised:
             read(Api(proxy), "shop")

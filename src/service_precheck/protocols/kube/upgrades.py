@@ -6,6 +6,7 @@ from datetime import datetime
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import counted, duration
 from service_precheck.core.verdict import Verdict
+from service_precheck.kubernetes.kinds import Kind, is_always_served
 from service_precheck.kubernetes.objects import Json, number, text, values_at
 
 # The field of the status in which each kind counts its ready pods, of any version.
@@ -25,6 +26,20 @@ def with_age(verdict: Verdict, job: Json) -> Verdict:
     # The monitor keeps this verdict, so "ago" would become wrong.
     age = f"it ended {duration(time.time() - ended)} before this check"
     return verdict.replace(seen=f"{verdict.seen}; {age}")
+
+
+def with_rollout_command(verdict: Verdict, kind: Kind, resource: Json) -> Verdict:
+    """Add the command that finds the cause. A workload's own status rarely shows it."""
+    if kind.name not in ("daemonset", "deployment", "job", "statefulset") or not is_always_served(
+        kind
+    ):
+        return verdict
+    name, namespace = (
+        printable(text(resource, "metadata", key), 253) for key in ("name", "namespace")
+    )
+    return verdict.replace(
+        hint=f"to find the cause, run precheck rollout {kind.name}/{name} -n {namespace}"
+    )
 
 
 def with_serving_pods(verdict: Verdict, kind: str, workload: Json, path: str) -> Verdict:

@@ -17,7 +17,7 @@ from service_precheck.kubernetes.rules import is_past_deadline, judge
 from .fields import compare_fields, compare_keys
 from .history import History
 from .options import Criterion, Spec
-from .upgrades import with_age, with_serving_pods, with_serving_primary
+from .upgrades import with_age, with_rollout_command, with_serving_pods, with_serving_primary
 
 # Somebody may have deleted a missing job while it ran, or Kubernetes may have deleted it after its
 # time to live.
@@ -137,6 +137,8 @@ class View:
             hidden = self._kind.plural == "secrets"
             return compare_fields(resource, self._spec.conditions, self._spec.paths, hidden=hidden)
         verdict = judge(self.query.kind, resource)
+        if not verdict.ready and not verdict.hint:
+            verdict = with_rollout_command(verdict, self.query.kind, resource)
         if self._spec.failed == "fail" and is_past_deadline(resource):
             return verdict.replace(cause=Cause.FAILED, final=True)
         if verdict.final and not verdict.ready:

@@ -9,5 +9,6 @@
 | `skipped_inputs`, `schema_errors` | what could not be read, and which fields have the wrong type |
 | `cluster` | `read_cluster(api)`: the stack in a cluster |
 | `api`, `api_kinds`, `requests` | how to get lists, logs and changes from an API server |
+| `whole_cluster` | how to answer for many namespaces with few requests |
 | `kubectl` | how to reach that server with the user's credentials |
 """

@@ -90,14 +90,14 @@ class Api:
 
         This ends after any failure, and when the server closes the watch.
         """
-        with (
-            suppress(OSError, HTTPException, ValueError),
-            self._open(f"{kind.path(quote(namespace))}?watch=true", None) as response,
-        ):
+        # The bookmarks keep a load balancer from closing an idle connection.
+        path = f"{kind.path(quote(namespace))}?watch=true&allowWatchBookmarks=true"
+        with suppress(OSError, HTTPException, ValueError), self._open(path, None) as response:
             for event in map(json.loads, response):
-                if text(event, "type") not in ("ADDED", "MODIFIED", "DELETED"):
+                if text(event, "type") in ("ADDED", "MODIFIED", "DELETED"):
+                    yield live_object(part(event, "object"))
+                elif text(event, "type") != "BOOKMARK":
                     return
-                yield live_object(part(event, "object"))
 
     def _list(self, word: str, listing: Listing) -> Reply:
         """Return all pages of one kind. If one fails, return only its error."""

@@ -57,6 +57,18 @@ def read_stacks(
     return Inputs(running or stacks, sorted(files.broken), unseen)
 
 
+def read_objects(paths: Sequence[str], namespace: str, program: str) -> list[Object]:
+    """Like `read_stacks`, but return all objects, and raise UsageError for a broken file."""
+    files = ManifestFiles(namespace, program, None)
+    for path in paths:
+        files.add(path)
+    for broken in sorted(files.broken):
+        raise invalid(broken.problem, broken.remedy, broken.source)
+    for place in sorted(item.place for item in files.skipped if item.kind is SkipReason.TEMPLATE):
+        raise invalid("this is a template", f"pipe the rendered YAML to {program} -", place)
+    return [parse_object(item) for documents in files.documents.values() for item in documents]
+
+
 def _stack(environment: Environment, files: ManifestFiles) -> Stack:
     """Return the stack of some files, and add the errors in its objects to `files.broken`."""
     objects = []

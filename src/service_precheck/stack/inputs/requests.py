@@ -5,6 +5,7 @@ from collections import deque
 from dataclasses import KW_ONLY, dataclass, field
 from functools import cached_property
 from http import HTTPStatus
+from typing import Protocol
 
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.kubernetes.masking import without_values
@@ -49,15 +50,17 @@ Request = Listing | Log | CustomKinds
 
 @dataclass(frozen=True)
 class Reply:
-    """The text of a log, or the pages of a list. `error` is "" unless the request has failed.
+    """The text of a log, or a list in `pages` or `parsed`.
 
-    If only some of several kinds are forbidden, there are both pages and an error.
+    `error` is "" unless the request has failed. If only some of several kinds are forbidden, there
+    are both pages and an error.
     """
 
     output: str = ""
     error: str = ""
     status: int = 0
     pages: deque[str] = field(default_factory=deque, repr=False)
+    parsed: tuple[Object, ...] = field(default=(), repr=False)
 
     @property
     def is_forbidden(self) -> bool:
@@ -72,7 +75,7 @@ class Reply:
     @cached_property
     def objects(self) -> list[Object]:
         """The objects in the pages. They need several times the memory, so they replace these."""
-        found = []
+        found = list(self.parsed)
         while self.pages:
             page = json.loads(self.pages.popleft())
             # In the list of a built-in kind, only the page has these fields.
@@ -91,6 +94,19 @@ class Reply:
                 return invalid(f"the list of {kinds} expired before its last page", "try again")
             case _:
                 return invalid(problem, f"check that kubectl get {kinds} works")
+
+
+class Source(Protocol):
+    """A cluster that answers requests. See `Api`."""
+
+    options: tuple[str, ...]
+    namespace: str
+
+    def now(self) -> float:
+        """Return the cluster's time in seconds since 1970."""
+
+    def send(self, request: Request) -> Reply:
+        """Return the reply to a request."""
 
 
 def live_object(manifest: Json) -> Object:

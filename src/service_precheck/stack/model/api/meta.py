@@ -59,6 +59,13 @@ class OwnerReference(ObjectReference, frozen=True):
     controller: bool = False
 
 
+class ManagedFields(Fields, frozen=True):
+    """The last change by one client. It has a `subresource` for a change of the status or scale."""
+
+    time: Timestamp = Timestamp()
+    subresource: str = ""
+
+
 class ObjectMeta(Fields, frozen=True):
     """The field `metadata`. Only an object in a cluster has a `uid`."""
 
@@ -70,6 +77,7 @@ class ObjectMeta(Fields, frozen=True):
     annotations: Mapping[str, str] = {}
     owner_references: tuple[OwnerReference, ...] = ()
     finalizers: tuple[str, ...] = ()
+    managed_fields: tuple[ManagedFields, ...] = ()
     creation_timestamp: Timestamp = Timestamp()
     deletion_timestamp: Timestamp = Timestamp()
 

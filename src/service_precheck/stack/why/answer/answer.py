@@ -50,6 +50,7 @@ class BlindSpot:
 class Answer:
     """Why something is not up.
 
+    namespace: that of the question, or "" for the whole cluster.
     name: the name in the question, or "" for a whole namespace.
     resources: the workloads, or the one other object, that the question is about.
     down: those of them that are not up. If there are explanations all the same, others cannot use

@@ -2,7 +2,7 @@
 
 import re
 
-from service_precheck.core.text import listed
+from service_precheck.core.text import counted, listed
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.releases import Release
@@ -23,6 +23,8 @@ _NUMBERS = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nin
 
 def headline(answer: Answer) -> str:
     """Return the first line of an answer."""
+    if not answer.namespace and answer.explanations:
+        return _about_cluster(answer)
     match answer.verdict:
         case Conclusion.UP:
             return _up(answer)
@@ -32,6 +34,22 @@ def headline(answer: Answer) -> str:
             return _starting(answer)
         case Conclusion.BROKEN:
             return _broken(answer)
+
+
+def _about_cluster(answer: Answer) -> str:
+    """Return a sentence of at most 160 characters. The causes have their own lines."""
+    count = len(answer.causes)
+    reasons = counted(count, "reason")
+    if count <= len(_NUMBERS):
+        reasons = reasons.replace(str(count), _NUMBERS[count - 1])
+    if not answer.down:
+        return f"All pods are ready, but not everything works, for {reasons}."
+    namespaces = counted(len({item.namespace for item in answer.down}), "namespace")
+    which = f"{len(answer.down)} of {counted(len(answer.resources), 'workload')}"
+    verb = "is" if len(answer.down) == 1 else "are"
+    if answer.verdict is Conclusion.STARTING:
+        return f"{which} {verb} still starting, in {namespaces}."
+    return f"{which} {verb} not up, in {namespaces}, for {reasons}."
 
 
 def _up(answer: Answer) -> str:
@@ -47,10 +65,12 @@ def _up(answer: Answer) -> str:
 
 
 def _unknown(answer: Answer) -> str:
-    topic = f"everything in {answer.namespace}"
+    topic = f"everything in {answer.namespace or 'the cluster'}"
     if answer.name:
         topic = answer.name
     unread = first_few(list(map(str, answer.blind_spots)))
+    if not answer.namespace:
+        unread = "some objects"
     return f"Cannot tell whether {topic} is up: kubectl cannot list {unread}."
 
 

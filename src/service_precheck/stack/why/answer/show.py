@@ -24,7 +24,8 @@ def text(answer: Answer) -> Iterator[str]:
     """Yield the lines of the answer for people."""
     yield escaped(headline(answer), _MAX_LINE)
     if answer.verdict is Conclusion.UP:
-        yield f"Checked {listed(answer.checked)} for the namespace {answer.namespace}."
+        scope = f" for the namespace {answer.namespace}" if answer.namespace else ""
+        yield f"Checked {listed(answer.checked)}{scope}."
     elif answer.verdict is Conclusion.UNKNOWN:
         yield "The objects that kubectl could read show no problem."
         yield ""
@@ -32,7 +33,10 @@ def text(answer: Answer) -> Iterator[str]:
     for count, explanation in enumerate(answer.explanations):
         cause = explanation.cause
         yield ""
-        if count >= MAX_CAUSES:
+        if not answer.namespace:
+            yield escaped(f"Cause {count + 1}: {cause.sentence}.")
+            yield ""
+        elif count >= MAX_CAUSES:
             yield escaped(f"Also: {cause.sentence}.")
             yield ""
         yield from table(answer, explanation)
@@ -61,7 +65,8 @@ def _remarks(answer: Answer) -> Iterator[str]:
     if answer.name and not has_several:
         return
     if answer.only_slow:
-        yield f"Still starting: {listed(workload.name for workload in answer.only_slow)}."
+        slow = (answer.qualified(workload.name, workload) for workload in answer.only_slow)
+        yield f"Still starting: {listed(slow)}."
 
 
 def _names_with_a_choice(answer: Answer) -> list[str]:
@@ -76,12 +81,17 @@ def _names_with_a_choice(answer: Answer) -> list[str]:
 def _partly_up(answer: Answer) -> Iterator[str]:
     for workload, count in zip(answer.down, answer.ready_pods, strict=True):
         if count:
-            yield f"{workload.name} ({pods_are_ready(count)})"
+            yield f"{answer.qualified(workload.name, workload)} ({pods_are_ready(count)})"
 
 
 def as_json(answer: Answer) -> Iterator[str]:
     """Yield the lines of the answer for programs. docs/schemas/why-v1.json describes it."""
-    document = {
+    yield json.dumps(document(answer), indent=2)
+
+
+def document(answer: Answer) -> dict[str, object]:
+    """Return the value that `as_json` prints."""
+    return {
         "v": VERSION,
         "namespace": answer.namespace,
         "verdict": answer.verdict,
@@ -91,7 +101,6 @@ def as_json(answer: Answer) -> Iterator[str]:
         "notes": answer.notes,
         "checked": answer.checked,
     }
-    yield json.dumps(document, indent=2)
 
 
 def _cause_fields(answer: Answer, explanation: Explanation) -> dict[str, object]:

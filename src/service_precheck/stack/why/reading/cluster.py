@@ -1,10 +1,10 @@
 """The objects of a cluster that are known so far, and how they belong together."""
 
 import shlex
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from service_precheck.core.text import duration
-from service_precheck.stack.inputs.api import Api
+from service_precheck.stack.inputs.requests import Source
 from service_precheck.stack.model.names.hosts import lacking_svc, namespace_in, place_of
 from service_precheck.stack.model.needs.intent import meant_by
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
@@ -28,16 +28,32 @@ from .producers import Producers
 from .releases import Releases
 from .requests import ROUTER_KINDS, Requests, only
 
+# A DaemonSet counts its templates in this annotation.
+_TEMPLATE_GENERATION = "deprecated.daemonset.template.generation"
+
 
 class Cluster:
     """A cluster at the time `now`. `home` is the namespace of the question."""
 
-    def __init__(self, api: Api, namespace: str, *, logs: bool) -> None:
-        """Read a namespace, by default that of kubectl's context. Raises UsageError."""
-        self.now = api.now()
-        self.requests = Requests(api, namespace or api.namespace, logs=logs)
+    def __init__(
+        self,
+        source: Source,
+        namespace: str,
+        *,
+        logs: bool,
+        further_namespaces: Sequence[str] = (),
+        is_one_of_many: bool = False,
+    ) -> None:
+        """Read a namespace, by default that of kubectl's context. Raises UsageError.
+
+        If it `is_one_of_many`, sentences name every namespace, and ready pods' logs stay unread.
+        """
+        self.now = source.now()
+        self.is_one_of_many = is_one_of_many
+        namespaces = (namespace or source.namespace, *further_namespaces)
+        self.requests = Requests(source, namespaces, logs=logs, ready_logs=not is_one_of_many)
         self.home = self.requests.home
-        self._options = api.options
+        self._options = source.options
         self._default = "" if namespace else self.home
         # Comparing names is slow, and later rounds add only other namespaces.
         self._meant: dict[Service, Workload | None] = {}
@@ -187,6 +203,15 @@ class Cluster:
         needed = (new[0].revision, workload.status.stable_revision)
         return [pod for pod in active if pod.revision in needed]
 
+    def has_new_template(self, pod: Pod) -> bool:
+        """Return False for a pod that a rollout has yet to replace."""
+        workload = self.stack.owner(pod)
+        if workload.traits.covers_nodes:
+            newest = workload.annotations.get(_TEMPLATE_GENERATION)
+            return newest in (None, pod.labels.get("pod-template-generation"))
+        newest = workload.status.update_revision or workload.newest_revision
+        return pod.revision == (newest or self.stack.pods_of(workload)[0].revision)
+
     def waits(self, container: LiveContainer) -> list[ContainerWait]:
         """Return what a container and its probes wait for, according to the pod's spec."""
         found = waits(container.pod, self.stack)
@@ -255,7 +280,7 @@ class Cluster:
 
     def called(self, resource: Named) -> str:
         """Return the name of an object in a sentence."""
-        if resource.namespace == self.home:
+        if resource.namespace == self.home and not self.is_one_of_many:
             return resource.name
         return f"{resource.name} in namespace {resource.namespace}"
 

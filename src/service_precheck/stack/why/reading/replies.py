@@ -10,9 +10,8 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import islice
 
-from service_precheck.stack.inputs.api import Api
 from service_precheck.stack.inputs.api_kinds import AT_ONCE
-from service_precheck.stack.inputs.requests import Reply, Request
+from service_precheck.stack.inputs.requests import Reply, Request, Source
 
 # Of the logs that the search can do without, it reads at most this many for each purpose.
 SPARE_LOGS = 16
@@ -24,9 +23,9 @@ LATER = Reply(error="not requested yet")
 class Replies:
     """The replies that are `known` so far, and the requests for the next round."""
 
-    def __init__(self, api: Api) -> None:
+    def __init__(self, source: Source) -> None:
         self.known: dict[Request, Reply] = {}
-        self._api = api
+        self._source = source
         self._wanted: dict[Request, None] = {}
         self._spare = defaultdict[str, dict[Request, None]](dict)
 
@@ -55,4 +54,4 @@ class Replies:
     def run(self, requests: Sequence[Request]) -> None:
         """Make some requests now, several at a time."""
         with ThreadPoolExecutor(AT_ONCE) as pool:
-            self.known.update(zip(requests, pool.map(self._api.send, requests), strict=True))
+            self.known.update(zip(requests, pool.map(self._source.send, requests), strict=True))

@@ -5,13 +5,12 @@ ingress classes, for namespaces and for some custom kinds.
 """
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from http import HTTPStatus
 
 from service_precheck.core.text import counted, listed
 from service_precheck.kubernetes.kinds import built_in, is_namespace
-from service_precheck.stack.inputs.api import Api
-from service_precheck.stack.inputs.requests import CustomKinds, Listing, Log, Reply, Request
+from service_precheck.stack.inputs.requests import CustomKinds, Listing, Log, Reply, Request, Source
 from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.objects.base import RELEASES, Object
 from service_precheck.stack.model.objects.routers import ROUTE_KINDS
@@ -22,7 +21,7 @@ from service_precheck.stack.model.objects.workload_kinds import (
 )
 
 from .containers import LiveContainer
-from .replies import LATER, Replies
+from .replies import LATER, READY_CLIENTS, Replies
 
 # The search lists the workloads that own pods themselves. It requests the others only if needed.
 LISTED_WORKLOADS = [
@@ -50,27 +49,32 @@ _KIND = re.compile(r"[a-z][a-z0-9-]*(\.[a-z0-9-]+)*")
 class Requests:
     """The replies of the API server. `home` is the namespace of the question."""
 
-    def __init__(self, api: Api, namespace: str, *, logs: bool) -> None:
-        """Read a namespace. Raises UsageError."""
-        self._replies = Replies(api)
+    def __init__(
+        self, source: Source, namespaces: Sequence[str], *, logs: bool, ready_logs: bool = True
+    ) -> None:
+        """Read some namespaces. The first is `home`. Raises UsageError."""
+        self._replies = Replies(source)
         self._reads_logs = logs
+        self._reads_ready_logs = ready_logs
         self._lacks_log = False
         self._alike: dict[str, Log] = {}
         # If kubectl fails to get one of these, the answer has a note.
         self._noted = dict.fromkeys(("logs", "events", "configmaps"))
         self._additions: dict[Request, None] = {}
-        self.home = namespace
-        self._namespaces = {self.home: _basics(self.home)}
-        for kind in (*KINDS, *CUSTOM_KINDS, *ROUTER_KINDS.values()):
+        self.home = namespaces[0]
+        self._namespaces = {namespace: _basics(namespace) for namespace in namespaces}
+        needed = [Listing(kind, namespace) for namespace in namespaces for kind in KINDS]
+        for listing in needed:
+            self._replies.ask(listing)
+        for kind in (*CUSTOM_KINDS, *ROUTER_KINDS.values()):
             self.get(kind, self.home)
         for kind in GITOPS_KINDS:
             self.everywhere(kind, ())
         self.fetch()
-        for kind in KINDS:
-            reply = self._replies.ask(Listing(kind, self.home))
+        for listing in needed:
+            reply = self._replies.ask(listing)
             if reply.error:
-                raise reply.failure(kind)
-        self.prefetch(self.home)
+                raise reply.failure(listing.kinds)
 
     def fetch(self) -> bool:
         """Make the requests that the search has noted. Return False if there are none."""
@@ -194,7 +198,7 @@ class Requests:
         Containers with the same text in `like` share one log.
         With `since`, the log contains only the lines from this time on.
         """
-        if not self._reads_logs:
+        if not self._reads_logs or (spare == READY_CLIENTS and not self._reads_ready_logs):
             if not spare:
                 self._lacks_log = True
             return ""

@@ -253,7 +253,4 @@ def _absent(cluster: Cluster, kind: str, name: str, problem: str, remedy: str) -
 
 
 def _error(cluster: Cluster, problem: str, remedy: str) -> UsageError:
-    namespace = "of kubectl's context"
-    if cluster.home:
-        namespace = cluster.home
-    return invalid(f"{problem} in the namespace {namespace}", remedy)
+    return invalid(f"{problem} in the namespace {cluster.home}", remedy)

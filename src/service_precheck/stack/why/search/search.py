@@ -45,10 +45,16 @@ def why(cluster: Cluster, question: str, selector: str = "") -> Answer:
         return _about_topic(cluster, selected(cluster, selector), selector)
     if question:
         return _about_topic(cluster, asked(cluster, question), question.rpartition("/")[2])
-    return _about_namespace(cluster)
+    return about_namespace(cluster)
 
 
-def _about_namespace(cluster: Cluster) -> Answer:
+def about_workloads(cluster: Cluster, workloads: list[Workload]) -> Answer:
+    """Explain some workloads."""
+    return _about_topic(cluster, workloads, "")
+
+
+def about_namespace(cluster: Cluster) -> Answer:
+    """Explain the whole namespace. Raises UsageError if it is empty, and the only one."""
     workloads = active(cluster)
     explanations = _most_urgent(cluster, _causes_in_namespace(cluster, workloads))
     down = _not_up(cluster, workloads, "", explanations)
@@ -70,7 +76,7 @@ def _causes_in_namespace(cluster: Cluster, workloads: list[Workload]) -> list[Ex
     # Argo CD also judges kinds that we do not read. Otherwise, it only repeats our causes.
     if found := find_causes(cluster, lambda _: argo_cd.health_steps(cluster)):
         return found
-    if workloads:
+    if workloads or cluster.is_one_of_many:
         return []
     namespace = empty_namespace(cluster)
     return find_causes(cluster, lambda walk: walk.from_topic(namespace))
