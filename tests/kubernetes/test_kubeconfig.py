@@ -373,7 +373,7 @@ def test_unusable_namespace_is_named(tmp_path: Path, ask: Ask) -> None:
 def test_unsupported_settings_are_refused(tmp_path: Path, ask: Ask) -> None:
     """The client refuses settings that it does not support.
 
-    If it ignored them, it might reach another server than kubectl, or log in as another user.
+    If it ignored them, it might log in as another user than kubectl.
     """
     secret = "http://proxy-user:S3cretPw@proxy:3128"
     users: tuple[Object, ...] = (
@@ -386,12 +386,6 @@ def test_unsupported_settings_are_refused(tmp_path: Path, ask: Ask) -> None:
         verdict = ask(f"kube://cm/a#kubeconfig={config}")
         assert verdict.cause == "unsupported"
         assert verdict.seen.startswith(f"{name} of user u in {config} is")
-    config = kubeconfig(tmp_path, "http://127.0.0.1:1", {"proxy-url": secret})
-    verdict = ask(f"kube://cm/a#kubeconfig={config}")
-    assert (verdict.cause, verdict.seen) == (
-        "unsupported",
-        f"proxy-url of cluster c in {config} is not supported",
-    )
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,8 @@ from .text import escaped
 # files and servers stay masked. Their spellings take 20 times as much memory, hence the limits.
 MAX_OLD_SECRETS = 8
 MAX_OLD_SECRET_CHARACTERS = 4096
+# In replies, mask a user or a parameter only if it is longer than this.
+MAX_UNMASKED_LENGTH = 5
 
 _current: ContextVar[Secrets | None] = ContextVar("secrets", default=None)
 

@@ -49,17 +49,19 @@ class Client:
 
     The requests share a connection until the server closes it. Then the client opens a new one. All
     methods raise NotReady. Use the client in a `with` block.
+
+    `dial` opens the connections. By default, they go through the proxy of `access`, if it has one.
     """
 
     def __init__(
         self,
         access: Access,
         attempt: Attempt,
-        dial: Callable[[str, int, Attempt], Stream] = connect,
+        dial: Callable[[str, int, Attempt], Stream] | None = None,
     ) -> None:
         self.access = access
         self._attempt = attempt
-        self._dial = dial
+        self._dial = dial or self._dial_as_configured
         self._stream: Stream | None = None
         self._token = ""
 
@@ -178,9 +180,8 @@ class Client:
         access = self.access
         if self._stream is None:
             self._stream = self._connect()
-        scheme = "https" if access.settings is not None else "http"
         headers = [
-            ("Host", http1.Location(scheme, access.host, access.port, path).authority),
+            ("Host", http1.Location(access.scheme, access.host, access.port, path).authority),
             ("User-Agent", "service-precheck"),
             ("Accept", accept),
             ("Accept-Encoding", "identity"),
@@ -201,6 +202,12 @@ class Client:
             connection.close()
             raise
         return connection
+
+    def _dial_as_configured(self, host: str, port: int, attempt: Attempt) -> Stream:
+        if self.access.proxy is None:
+            return connect(host, port, attempt)
+        server = http1.Location(self.access.scheme, host, port, "/")
+        return http1.connect_through(self.access.proxy, server, attempt)
 
     def _disconnect(self) -> None:
         if self._stream is not None:

@@ -9,13 +9,15 @@ import base64
 import json
 from collections.abc import Callable
 from pathlib import Path
+from urllib.parse import unquote
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.net import http1
-from service_precheck.net.addresses import is_address, is_name
+from service_precheck.net.addresses import Proxy, is_address, is_name
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.location import follow
+from service_precheck.net.proxy_url import read_proxy
 from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.system.files import read_secret, read_whole
 
@@ -27,6 +29,8 @@ from .kubeconfig_fields import MAX_FILE_BYTES, Entry, Files
 from .objects import Json
 
 _UNSUPPORTED = ("as", "username", "auth-provider")
+# Besides `http`, kubectl accepts these schemes in `proxy-url`.
+_UNSUPPORTED_PROXIES = ("https", "socks5")
 _AUTHORITY = "certificate-authority"
 _SUPPORTED = "use a token, a client certificate or an exec plugin"
 
@@ -43,8 +47,7 @@ def read_access(files: list[str], context: str, attempt: Attempt) -> Access:
     cluster = config.entry("cluster", chosen.text("cluster"))
     name = chosen.text("user")
     user = config.entry("user", name) if name else Entry({}, "no user", Path(files[0]))
-    if cluster.has("proxy-url"):
-        raise cluster.error("proxy-url", "is not supported", cause=Cause.UNSUPPORTED)
+    proxy = _proxy(cluster)
     for name in _UNSUPPORTED:
         if user.has(name):
             problem = "is a login method that is not supported"
@@ -56,7 +59,7 @@ def read_access(files: list[str], context: str, attempt: Attempt) -> Access:
     path = server.path.partition("?")[0].rstrip("/")
     program = _plugin(user, cluster)
     token = _token(user, attempt, program)
-    access = Access(server.host, server.port, namespace, None, token, path)
+    access = Access(server.host, server.port, namespace, None, token, path, proxy)
     try:
         if server.scheme == "https":
             credentials = program.credentials(attempt) if program else None
@@ -87,6 +90,20 @@ def _server(cluster: Entry, user: Entry) -> http1.Location:
         # The address may contain a password, so the error does not repeat it.
         raise cluster.error("server", "is neither https://HOST:PORT nor HOST:PORT")
     return place
+
+
+def _proxy(cluster: Entry) -> Proxy | None:
+    """Return the proxy in `proxy-url`, if any. No error repeats the URL or its password."""
+    url = cluster.text("proxy-url")
+    if not url:
+        return None
+    if proxy := read_proxy(unquote(url)):
+        return proxy
+    hint = "use http://HOST:PORT"
+    if (scheme := url.partition("://")[0].lower()) in _UNSUPPORTED_PROXIES:
+        problem = f"uses {scheme}://, which is not supported"
+        raise cluster.error("proxy-url", problem, hint, Cause.UNSUPPORTED)
+    raise cluster.error("proxy-url", "is not the URL of an HTTP proxy", hint)
 
 
 def _tls_settings(
@@ -191,6 +208,7 @@ def _cluster_info(cluster: Entry) -> Json:
         "tls-server-name": cluster.text("tls-server-name"),
         "insecure-skip-tls-verify": cluster.flag("insecure-skip-tls-verify"),
         "certificate-authority-data": base64.b64encode(ca).decode(),
+        "proxy-url": cluster.text("proxy-url"),
         "config": cluster.extension("client.authentication.k8s.io/exec"),
     }
     return {name: value for name, value in info.items() if value}

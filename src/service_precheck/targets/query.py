@@ -3,10 +3,8 @@
 from collections.abc import Collection, Iterator
 
 from service_precheck.core.secret_names import password_start
+from service_precheck.core.secrets import MAX_UNMASKED_LENGTH
 from service_precheck.core.text import percent_decoded
-
-# In replies, mask a user or a parameter only if it is longer than this.
-MAX_UNMASKED_LENGTH = 5
 
 
 def query_secrets(query: str, harmless: Collection[str]) -> Iterator[str]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self, cast
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.immutable import Immutable
-from service_precheck.core.secrets import NO_PASSWORD, Password
+from service_precheck.core.secrets import MAX_UNMASKED_LENGTH, NO_PASSWORD, Password
 from service_precheck.core.text import escaped, percent_decoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
@@ -17,7 +17,7 @@ from service_precheck.system.extras import Requirement
 from .common_options import ATTEMPT_TIMEOUT, COMMON, NAME
 from .inference import NO_ASSUMPTIONS, Check, Inference, Use, Writes
 from .option import AnyOption, Given, Option, Settable
-from .query import MAX_UNMASKED_LENGTH, masked_query, query_secrets
+from .query import masked_query, query_secrets
 from .spelling import IN_PATH, quoted, swallows_target, written_userinfo
 
 if TYPE_CHECKING:

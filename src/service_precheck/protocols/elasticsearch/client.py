@@ -10,6 +10,7 @@ from urllib.parse import quote
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.formats import json
+from service_precheck.net import basic_auth
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.http1 import Response, check_header
 from service_precheck.probing.fetch import fetch
@@ -82,7 +83,7 @@ class Client:
 def _read_login(target: Target) -> tuple[tuple[str, str], ...]:
     """Return the header that logs in, or no header. Raises NotReady (`local`)."""
     if target.login_user:
-        value = credentials.basic(target.login_user, credentials.password(target))
+        value = basic_auth.basic(target.login_user, credentials.password(target))
     elif path := target[API_KEY_FILE]:
         value = f"ApiKey {read_secret(path)}"
     elif path := target[TOKEN_FILE]:

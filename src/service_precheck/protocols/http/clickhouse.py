@@ -15,7 +15,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.formats import json
-from service_precheck.net import http1, sql
+from service_precheck.net import basic_auth, http1, sql
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.probing import connections
@@ -59,7 +59,7 @@ def _query(target: Target, attempt: Attempt, query: str) -> tuple[str, list[obje
     user, password = target.login_user, credentials.password(target)
     login = []
     if user or password:
-        login = [("Authorization", credentials.basic(user or "default", password))]
+        login = [("Authorization", basic_auth.basic(user or "default", password))]
     path = f"/?default_format=JSONCompact&query={quote(query)}"
     if database := percent_decoded(target.path[1:]):
         path += f"&database={quote(database)}"

@@ -6,15 +6,15 @@ from enum import StrEnum
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, blocked, invalid
-from service_precheck.core.secrets import keep_secret
-from service_precheck.net import http1
+from service_precheck.core.secrets import MAX_UNMASKED_LENGTH, keep_secret
+from service_precheck.net import basic_auth, http1
 from service_precheck.net.http1 import Location
 from service_precheck.system.files import MAX_SECRET_BYTES, read_bytes, read_secret
 from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.json_option import JSON_RULE
 from service_precheck.targets.options.proxies import PROXY
-from service_precheck.targets.query import MAX_UNMASKED_LENGTH, enclosed, query_secrets
+from service_precheck.targets.query import enclosed, query_secrets
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import (
     NAMED_PATH_SHAPE,
@@ -230,7 +230,7 @@ def extra_headers(target: Target) -> list[tuple[str, str]]:
     if path := target[security.TOKEN_FILE]:
         headers.append(("Authorization", f"Bearer {read_secret(path)}"))
     if user := target.login_user:
-        headers.append(("Authorization", credentials.basic(user, credentials.password(target))))
+        headers.append(("Authorization", basic_auth.basic(user, credentials.password(target))))
     for name, value in headers:
         if error := http1.check_header(name, value):
             raise blocked(Cause.LOCAL, error)

@@ -8,13 +8,12 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.formats import json
-from service_precheck.net import http1
+from service_precheck.net import basic_auth, http1
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probing import connections
 from service_precheck.system import clock
 from service_precheck.system.files import MAX_SECRET_BYTES
-from service_precheck.targets.options import credentials
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Target
 
@@ -35,7 +34,7 @@ _HINTS: dict[Cause | None, str] = {
 
 def access_token(target: Target, attempt: Attempt, client: tuple[str, str]) -> str:
     """Return the cached token for a client's ID and secret, or a new one. Raises NotReady."""
-    basic = credentials.basic(*map(quote_plus, client))
+    basic = basic_auth.basic(*map(quote_plus, client))
     cache = attempt.state(TokenCache)
     token = cache.token
     if token is None or token.authorization != basic or clock.monotonic() >= token.expiry:

@@ -91,10 +91,11 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
 
 
 def _client(target: Target, access: Access, attempt: Attempt) -> Client:
-    scheme = "https" if access.settings else "http"
-    return Client(
-        access, attempt, partial(connections.connect_by_proxy, target[PROXY], scheme=scheme)
-    )
+    # As in kubectl, the kubeconfig file's proxy outranks the proxy variables.
+    if access.proxy and target[PROXY] in ("", "env"):
+        return Client(access, attempt)
+    dial = partial(connections.connect_by_proxy, target[PROXY], scheme=access.scheme)
+    return Client(access, attempt, dial)
 
 
 def _locate(target: Target, attempt: Attempt) -> Access:

@@ -1,11 +1,8 @@
-"""The password of a target, and how HTTP sends it.
+"""The password of a target.
 
 Secrets are read again for each attempt, because they rotate.
 """
 
-import base64
-
-from service_precheck.core.secrets import keep_secret
 from service_precheck.system.files import read_secret, secret_from_environment
 from service_precheck.targets.options.security import PASSWORD_ENV, PASSWORD_FILE
 from service_precheck.targets.target import Target
@@ -21,9 +18,3 @@ def password(target: Target) -> str:
     if name := target[PASSWORD_ENV]:
         return secret_from_environment(name)
     return target.password.reveal()
-
-
-def basic(user: str, password: str) -> str:
-    """Return the value of an Authorization header (RFC 7617)."""
-    encoded = base64.b64encode(f"{user}:{password}".encode()).decode("ascii")
-    return f"Basic {keep_secret(encoded)}"

@@ -3,36 +3,20 @@
 from collections.abc import Mapping
 from contextlib import suppress
 from ipaddress import ip_address, ip_network
-from urllib.parse import unquote, urlsplit
+from urllib.parse import unquote
 
 from service_precheck.core.errors import ErrorKind, UsageError, invalid
-from service_precheck.core.secrets import keep_secret
-from service_precheck.net.addresses import Proxy, is_address, is_name, plain_host
+from service_precheck.net.addresses import Proxy, is_address, plain_host
+from service_precheck.net.proxy_url import read_proxy
 from service_precheck.targets.option import Option
-from service_precheck.targets.query import MAX_UNMASKED_LENGTH
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import ValueKind
-
-from . import credentials
 
 
 def _parse(url: str, source: str = "the value") -> Proxy:
     """Return the proxy in a decoded URL, and mask its credentials. Raises UsageError."""
-    # Remove the userinfo first. A `/` or `?` in the password would turn the user into the host.
-    userinfo, _, address = url.partition("://")[2].rpartition("@")
-    user, _, password = userinfo.partition(":")
-    # A user without a password may be a token. A short one would mask ordinary words.
-    if password:
-        keep_secret(password)
-    elif len(user) > MAX_UNMASKED_LENGTH:
-        keep_secret(user)
-    with suppress(ValueError):
-        parts = urlsplit(f"//{address}")
-        host, port = parts.hostname or "", parts.port
-        is_host = is_name(host) or is_address(host)
-        if url.lower().startswith("http://") and is_host and port != 0:
-            authorization = credentials.basic(user, password) if userinfo else ""
-            return Proxy(host, port or 80, authorization)
+    if proxy := read_proxy(url):
+        return proxy
     raise invalid(f"{source} is not the URL of an HTTP proxy", "use http://HOST:PORT")
 
 

@@ -16,8 +16,8 @@ from harness.process import Gate, need
 from harness.protocols.postgresql.server import HBA, PostgreSQL, works
 from harness.sockets import Server, hang, say
 from harness.tls import TLS, Authority
+from service_precheck.core.secrets import MAX_UNMASKED_LENGTH
 from service_precheck.targets.options.security import USER_ALONE
-from service_precheck.targets.query import MAX_UNMASKED_LENGTH
 from tests.protocols.rogue_servers import relay_to_postgresql
 
 pytestmark = pytest.mark.xdist_group("postgresql")
