@@ -370,6 +370,31 @@ def test_unusable_namespace_is_named(tmp_path: Path, ask: Ask) -> None:
     assert f"namespace of context x in {config} is not a valid name for a namespace" in verdict.seen
 
 
+@pytest.mark.parametrize("login", ["token", "tokenFile", "client-certificate"])
+def test_written_credentials_outrank_a_plugin(
+    tls_api: tuple[ApiServer, Authority], tmp_path: Path, ask: Ask, login: str
+) -> None:
+    """As in client-go, the plugin does not run if the user has a token or a certificate."""
+    api, authority = tls_api
+    program = FakePlugin(tmp_path, prints(token="of-the-plugin"))
+    (tmp_path / "token").write_text("written")
+    client = authority.client("cart@example.org")
+    users: dict[str, Object] = {
+        "token": {"token": "written"},
+        "tokenFile": {"tokenFile": "token"},
+        "client-certificate": {
+            "client-certificate": str(client.chain),
+            "client-key": str(client.key),
+        },
+    }
+    cluster = {"certificate-authority": str(authority.file)}
+    server = f"https://127.0.0.1:{api.port}"
+    config = kubeconfig(tmp_path, server, cluster, exec={"command": "./plugin"}, **users[login])
+    assert ask(f"kube://cm/a#kubeconfig={config}").ready
+    assert not program.pids()
+    assert ("Bearer written" in api.tokens) == (login != "client-certificate")
+
+
 def test_unsupported_settings_are_refused(tmp_path: Path, ask: Ask) -> None:
     """The client refuses settings that it does not support.
 

@@ -176,9 +176,11 @@ def _token(user: Entry, attempt: Attempt, program: Plugin | None) -> Callable[[s
 
 
 def _plugin(user: Entry, cluster: Entry) -> Plugin | None:
-    """Return the user's exec plugin, or None if the user has none."""
+    """Return the user's exec plugin, or None if the user has none or does not need it."""
     spec = user.part("exec")
-    if spec is None:
+    # Like `UpdateTransportConfig` in client-go, prefer the credentials in the file.
+    has_token = user.has("token") or user.has("tokenFile")
+    if spec is None or has_token or _has_file(user, "client-certificate"):
         return None
     command = spec.text("command")
     if not command:
