@@ -2,9 +2,10 @@
 
 import pytest
 
-from harness.builders import Json, annotated, graph_of, service, shell, with_pod, workload
+from harness.builders import Json, annotated, graph_of, release, service, shell, with_pod, workload
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.lint.rules import findings
+from service_precheck.stack.model.objects.base import HOOK, RELEASES
 
 URL = "postgresql://app@db:5432/shop"
 WAIT = f"{URL}#migration-tool=rails#migration=42"
@@ -95,3 +96,65 @@ def test_a_url_in_a_secret(field: str, name: str, count: int, *, is_visible: boo
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "shop"}}
     secrets = [secret | {"stringData": {"DB_URL": URL}}] if is_visible else []
     assert len(errors(web, late, *secrets)) == count
+
+
+def hooks(*events: str) -> list[Json]:
+    """Return a migration for each value of Helm's annotation."""
+    return [job({HOOK: event}, f"migrate-{at}", DB_URL=URL) for at, event in enumerate(events)]
+
+
+@pytest.mark.parametrize(
+    ("events", "operation"),
+    [
+        (["post-upgrade"], "upgrade"),
+        (["pre-install,post-upgrade"], "upgrade"),
+        (["post-upgrade", "pre-install"], "upgrade"),
+        (["post-install", "pre-upgrade"], "install"),
+        (["post-install,post-upgrade"], "install"),
+    ],
+)
+def test_a_hook_after_the_pods(events: list[str], operation: str) -> None:
+    """Each operation of Helm runs only its own hooks. A deadlock in both appears once."""
+    (error,) = errors(workload("web", WAIT), *hooks(*events))
+    assert error.rule == Rule.CYCLE
+    assert f"helm {operation} --wait creates the post-{operation} hook migrate-0" in error.problem
+    assert "make migrate-0 a plain Job" in error.remedy
+
+
+@pytest.mark.parametrize(
+    "jobs",
+    [
+        hooks("pre-install,pre-upgrade"),
+        hooks("pre-install,pre-upgrade", "post-upgrade"),
+        [*hooks("post-upgrade"), job({}, DB_URL=URL)],
+        [*hooks("pre-install"), job({HOOK: "post-upgrade"}, "smoke-test", DB_URL=URL)],
+    ],
+)
+def test_an_upgrade_without_a_late_migration(jobs: list[Json]) -> None:
+    """Another Job migrates in time, or the late hook is not a migration."""
+    assert errors(workload("web", WAIT), *jobs) == []
+
+
+def test_the_old_pods_serve_during_an_upgrade() -> None:
+    """A pre-upgrade hook may wait for the database of its own chart."""
+    assert errors(workload("migrate", "db:5432", kind="Job", hook="pre-upgrade")) == []
+
+
+@pytest.mark.parametrize(("event", "count"), [("post-upgrade", 1), ("pre-install,post-upgrade", 0)])
+def test_a_wait_for_the_hook_itself(event: str, count: int) -> None:
+    """It never ends, unless the installation has left a Job with this name."""
+    found = errors(workload("web", "kube://job/migrate-0"), *hooks(event))
+    assert [error.rule for error in found].count(Rule.CYCLE) == count
+
+
+@pytest.mark.parametrize(("operation", "count"), [("install", 1), ("upgrade", 0)])
+def test_a_helm_release_that_does_not_wait(operation: str, count: int) -> None:
+    """Flux has a separate `disableWait` for upgrades."""
+    group = RELEASES["HelmRelease"]
+    members = [workload("web", WAIT), *hooks("pre-install,post-upgrade")]
+    for member in members:
+        member["metadata"]["labels"] = {f"{group}/name": "shop", f"{group}/namespace": "default"}
+    shop = release("shop", kind="HelmRelease")
+    shop["metadata"]["namespace"] = "default"
+    shop["spec"][operation] = {"disableWait": True}
+    assert len(errors(shop, *members)) == count

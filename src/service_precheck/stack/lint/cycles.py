@@ -13,6 +13,7 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import PROBES, Where, Workload
 from service_precheck.stack.model.routing.localhost import late_listener
+from service_precheck.stack.model.start.membership import Operation, is_hook_of
 from service_precheck.stack.model.start.startup import Link, Milestone, Startup, stages
 from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import skippable_leaves
@@ -23,7 +24,7 @@ from .findings import Finding, Level, Rule, about_guess, short_form
 def check_cycles(startup: Startup) -> Iterator[Finding]:
     """Yield an error for each deadlock, and a warning for each that `auto` ends by skipping."""
     stack = startup.stack
-    for cycle in map(_from_first_wait, startup.cycles()):
+    for cycle in map(_from_first_wait, _cycles(startup)):
         finding, wait = _deadlock(cycle, stack), cycle[0].reason
         if isinstance(wait, ContainerWait) and wait.guessed_from:
             finding = about_guess(finding, wait)
@@ -38,6 +39,22 @@ def check_cycles(startup: Startup) -> Iterator[Finding]:
                 finding = replace(finding, level=Level.WARNING, problem=problem)
                 yield about_guess(finding, link.reason)
                 break
+
+
+def _cycles(installation: Startup) -> Iterator[list[Link]]:
+    """Yield the cycles of an installation, and then those that only an upgrade with Helm has."""
+    stack = installation.stack
+    cycles = list(installation.cycles())
+    yield from cycles
+    if any(is_hook_of(workload, Operation.UPGRADE) for workload in stack.workloads):
+        known = set(map(_subjects, cycles))
+        for cycle in Startup(stack, Operation.UPGRADE).cycles():
+            if _subjects(cycle) not in known:
+                yield cycle
+
+
+def _subjects(cycle: list[Link]) -> frozenset[Workload | Release]:
+    return frozenset(link.subject for link in cycle)
 
 
 def _is_skipped(link: Link, startup: Startup) -> bool:

@@ -1,7 +1,7 @@
 """Recognize the Jobs that migrate a database, and the gates that wait for their result."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
 from service_precheck.discovery.settings.names import Meaning, key_named
@@ -56,16 +56,16 @@ def waits_for_schema(node: Node) -> bool:
 
 
 def awaited_migrations(
-    client: Workload, stack: Stack
+    client: Workload, stack: Stack, runs: Callable[[Workload], bool]
 ) -> Iterator[tuple[ContainerWait, list[Workload]]]:
     """Yield each unlimited wait for a schema that a Job migrates, with all that may migrate it.
 
-    That Job is the first in the list.
+    That Job is the first in the list. Only the workloads for which `runs` returns True count.
     """
     for wait, database in _schema_waits(client, stack):
         jobs: list[Workload] = []
         others: list[Workload] = []
-        for workload in _possible_migrators(stack):
+        for workload in filter(runs, _possible_migrators(stack)):
             if _uses(workload, database, client, stack):
                 (jobs if is_migration(workload) else others).append(workload)
             elif _may_migrate_for(workload, database, client, stack):

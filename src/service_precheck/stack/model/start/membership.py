@@ -5,6 +5,7 @@ See "Health checks" in the documentation of Flux.
 
 from collections import defaultdict
 from collections.abc import Sequence
+from enum import StrEnum
 
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.operators.releases import Release
@@ -13,7 +14,12 @@ from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.producer import applier
 
-_INSTALL_HOOKS = frozenset(("pre-install", "post-install"))
+
+class Operation(StrEnum):
+    """The commands of Helm that deploy a chart. Each has its own hooks."""
+
+    INSTALL = "install"
+    UPGRADE = "upgrade"
 
 
 def owner_chain(resource: Object, stack: Stack) -> list[Object]:
@@ -37,13 +43,13 @@ def release_of(resource: Object, stack: Stack) -> Release | None:
     return None if resource in owner_chain(release, stack) else release
 
 
-def health_checks(release: Release, stack: Stack) -> list[Workload | Release]:
+def health_checks(release: Release, stack: Stack, operation: Operation) -> list[Workload | Release]:
     """Return the workloads and releases that must be ready before a release is."""
     members = _members(stack).get(release, [])
     checked: Sequence[Object | None]
     if release.kind == "HelmRelease":
-        checked = [member for member in members if helm_waits_for(member, release)]
-    elif release.waits_for_all:
+        checked = [member for member in members if helm_waits_for(member, release, operation)]
+    elif release.spec.wait:
         checked = members
     else:
         checked = [
@@ -59,16 +65,30 @@ def health_checks(release: Release, stack: Stack) -> list[Workload | Release]:
     return awaited
 
 
-def helm_waits_for(member: Object, release: Release | None) -> bool:
-    """Return True if a HelmRelease, or else `helm install --wait`, waits for one of its objects."""
+def helm_waits_for(member: Object, release: Release | None, operation: Operation) -> bool:
+    """Return True if a HelmRelease, or else `helm --wait`, waits for one of its objects."""
     lifetime = member.lifetime if isinstance(member, Workload) else None
-    if hooks := hooks_of(member, HOOK):
-        return lifetime in (Lifetime.TASK, Lifetime.POD) and not _INSTALL_HOOKS.isdisjoint(hooks)
+    if hooks_of(member, HOOK):
+        return lifetime in (Lifetime.TASK, Lifetime.POD) and is_hook_of(member, operation)
     if release is None:
         return lifetime is not Lifetime.TASK
-    if lifetime is Lifetime.TASK and release.spec.install.disable_wait_for_jobs:
+    action = release.spec.install if operation is Operation.INSTALL else release.spec.upgrade
+    if lifetime is Lifetime.TASK and action.disable_wait_for_jobs:
         return False
-    return release.waits_for_all
+    return not action.disable_wait
+
+
+def is_hook_of(resource: Object, operation: Operation) -> bool:
+    """Return True for a hook that Helm runs before or after an operation."""
+    return not {f"pre-{operation}", f"post-{operation}"}.isdisjoint(hooks_of(resource, HOOK))
+
+
+def takes_part(resource: Object, stack: Stack, operation: Operation) -> bool:
+    """Return False for a hook that Helm does not run in an operation."""
+    gitops_object = applier(resource, stack)
+    if gitops_object and gitops_object.kind != "helmrelease":
+        return True
+    return not hooks_of(resource, HOOK) or is_hook_of(resource, operation)
 
 
 def hooks_of(resource: Object, annotation: str) -> list[str]:

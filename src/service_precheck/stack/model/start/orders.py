@@ -19,7 +19,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.producer import applier
 
-from .membership import helm_waits_for, hooks_of, owner_chain, runs_at_start
+from .membership import Operation, helm_waits_for, hooks_of, owner_chain, runs_at_start
 
 WEIGHT = "helm.sh/hook-weight"
 ARGO_HOOK, WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"
@@ -33,10 +33,13 @@ class Phase(IntEnum):
     AFTER = auto()
 
 
-_HELM_PHASES = {"pre-install": Phase.BEFORE, "post-install": Phase.AFTER}
+_HELM_PHASES = {
+    Operation.INSTALL: {"pre-install": Phase.BEFORE, "post-install": Phase.AFTER},
+    Operation.UPGRADE: {"pre-upgrade": Phase.BEFORE, "post-upgrade": Phase.AFTER},
+}
 _ARGO_PHASES = {"PreSync": Phase.BEFORE, "Sync": Phase.DURING, "PostSync": Phase.AFTER}
 # Argo CD cannot tell an installation from an upgrade.
-_HELM_PHASES_IN_ARGO = {**_HELM_PHASES, "pre-upgrade": Phase.BEFORE, "post-upgrade": Phase.AFTER}
+_HELM_PHASES_IN_ARGO = _HELM_PHASES[Operation.INSTALL] | _HELM_PHASES[Operation.UPGRADE]
 
 
 class Rank(NamedTuple):
@@ -74,16 +77,20 @@ class Order(ABC):
 
 
 class _Helm(Order):
+    def __init__(self, operation: Operation) -> None:
+        super().__init__()
+        self._operation = operation
+
     def describe(self, first: Workload, then: Workload) -> tuple[str, str]:
-        phase = self.ranks[first].phase
+        phase, operation = self.ranks[first].phase, self._operation
         if phase is Phase.DURING:
-            why = f"helm install --wait creates the post-install hook {then.name}"
+            why = f"helm {operation} --wait creates the post-{operation} hook {then.name}"
             return f"{why} only after {first.name} is ready", _plain(then)
         if phase == self.ranks[then].phase:
             why = f"Helm creates the hook {then.name} only after the hook {first.name} has finished"
             return why, f"give {first.name} a higher {WEIGHT} than {then.name}"
-        why = f"Helm creates {then.name} only after the pre-install hook {first.name} has finished"
-        return why, _plain(first)
+        why = f"Helm creates {then.name} only after the pre-{operation} hook {first.name}"
+        return f"{why} has finished", _plain(first)
 
 
 class _Argo(Order):
@@ -113,10 +120,10 @@ class _SyncPlace(NamedTuple):
     rank: Rank
 
 
-def orders(stack: Stack) -> Iterator[Order]:
+def orders(stack: Stack, operation: Operation) -> Iterator[Order]:
     """Yield the order within each release of Helm, and within each Application."""
     running = list(filter(runs_at_start, stack.workloads))
-    yield from _helm_orders(running, stack)
+    yield from _helm_orders(running, stack, operation)
 
     awaits_applications = _checks_applications(stack)
     syncs = defaultdict[Reference | None, _Argo](_Argo)
@@ -129,8 +136,8 @@ def orders(stack: Stack) -> Iterator[Order]:
     yield from syncs.values()
 
 
-def _helm_orders(workloads: list[Workload], stack: Stack) -> Iterator[Order]:
-    releases = defaultdict[Hashable, _Helm](_Helm)
+def _helm_orders(workloads: list[Workload], stack: Stack, operation: Operation) -> Iterator[Order]:
+    releases = defaultdict[Hashable, _Helm](lambda: _Helm(operation))
     for workload in workloads:
         gitops_object = applier(workload, stack)
         if gitops_object and gitops_object.kind != "helmrelease":
@@ -140,8 +147,8 @@ def _helm_orders(workloads: list[Workload], stack: Stack) -> Iterator[Order]:
             # A file has one rendered chart, but a namespace has many. Helm does not mark its hooks.
             instance = workload.metadata.labels.get("app.kubernetes.io/instance")
             release = workload.namespace, instance or workload
-        if rank := _helm_rank(workload):
-            is_awaited = helm_waits_for(workload, stack.release(gitops_object))
+        if rank := _helm_rank(workload, operation):
+            is_awaited = helm_waits_for(workload, stack.release(gitops_object), operation)
             releases[release].add(workload, rank, is_awaited=is_awaited)
     yield from releases.values()
 
@@ -183,9 +190,10 @@ def _checks_applications(stack: Stack) -> bool:
     return False
 
 
-def _helm_rank(resource: Object) -> Rank | None:
+def _helm_rank(resource: Object, operation: Operation) -> Rank | None:
     if hooks := hooks_of(resource, HOOK):
-        return _hook_rank(hooks, _HELM_PHASES, _number(resource.annotations.get(WEIGHT, "")))
+        weight = _number(resource.annotations.get(WEIGHT, ""))
+        return _hook_rank(hooks, _HELM_PHASES[operation], weight)
     return Rank(Phase.DURING, 0)
 
 
@@ -206,7 +214,7 @@ def _argo_rank(resource: Object, *, is_tracked: bool) -> Rank | None:
 
 
 def _hook_rank(hooks: list[str], phases: Mapping[str, Phase], weight: int) -> Rank | None:
-    """Return the rank of a hook's first run, or None if an installation does not run it."""
+    """Return the rank of a hook's first run, or None if it runs in none of the phases."""
     return min((Rank(phases[hook], weight) for hook in hooks if hook in phases), default=None)
 
 

@@ -3,6 +3,9 @@
 A pod goes through three stages: it has an address, its containers have started, and it is ready. A
 release of Flux has started once it is applied. A stage is reached when everything that it needs is
 reached. Stages that are never reached belong to a cycle, or need one.
+
+During an upgrade, the pods of the previous release still serve their clients. So a wait then needs
+only what the upgrade adds: a migration, or a Job that the installation has not run.
 """
 
 import re
@@ -42,7 +45,7 @@ from service_precheck.targets.groups import (
 from service_precheck.targets.options.kube import SELECTOR
 from service_precheck.targets.target import Target
 
-from .membership import health_checks, release_of
+from .membership import Operation, health_checks, release_of, takes_part
 from .orders import Order, orders
 
 # The conditions that only a ready pod has. It may have others, such as PodScheduled, while it still
@@ -101,18 +104,26 @@ _MET = Need((), 0)
 class Startup:
     """The start of a stack, as if its waits were the only problem. The cost is linear.
 
+    operation: whether the stack is new, or replaces a previous release.
     awaits_guesses: pretend that `auto` never skips a server, to find the cycles that this ends.
     waits: what each workload waits for.
     limited_guesses: the waits for servers of `auto` without which a workload may start.
     reached: each reachable stage and need, with the parts that were enough for it.
     """
 
-    def __init__(self, stack: Stack, *, awaits_guesses: bool = False) -> None:
+    def __init__(
+        self,
+        stack: Stack,
+        operation: Operation = Operation.INSTALL,
+        *,
+        awaits_guesses: bool = False,
+    ) -> None:
+        self._operation = operation
         self._awaits_guesses = awaits_guesses
         self.stack = stack
         self.waits = {workload: waits(workload, stack) for workload in stack.workloads}
         self.limited_guesses: set[tuple[Workload, ContainerWait]] = set()
-        self._orders = list(orders(stack))
+        self._orders = list(orders(stack, operation))
         self._needs = defaultdict[Stage, list[Need | Stage]](list)
         self._behind = cache(self._of_service)
         for workload in stack.workloads:
@@ -187,7 +198,7 @@ class Startup:
             held = _held_back(wait, workload)
             if wait.is_sure and held:
                 needs.append((held, Need([self._to_pass(wait.node, wait, workload)], reason=wait)))
-        for wait, migrators in awaited_migrations(workload, self.stack):
+        for wait, migrators in awaited_migrations(workload, self.stack, self._takes_part):
             if held := _held_back(wait, workload):
                 # A pod may migrate before its own waits, so its existence is enough.
                 pods = [stages(migrator, Milestone.ADDRESS)[0] for migrator in migrators]
@@ -204,6 +215,9 @@ class Startup:
                 self._needs[Stage(workload, milestone, pod)].append(need)
             before = ready
 
+    def _takes_part(self, workload: Workload) -> bool:
+        return takes_part(workload, self.stack, self._operation)
+
     def _add_release(self, release: Release) -> None:
         applied, ready = Stage(release, Milestone.STARTED), Stage(release, Milestone.READY)
         self._needs[applied], self._needs[ready] = [self._applied(release)], [applied]
@@ -212,7 +226,7 @@ class Startup:
                 reason = f"{release} depends on {first.name}"
                 remedy = f"remove {first.name} from the dependsOn of {release}"
                 self._needs[applied].append(Need(_ready(first), reason=reason, remedy=remedy))
-        for member in health_checks(release, self.stack):
+        for member in health_checks(release, self.stack, self._operation):
             reason = f"{release} is ready only after {member}"
             self._needs[ready].append(Need(_ready(member), reason=reason))
 
@@ -291,6 +305,8 @@ class Startup:
         if not isinstance(node, Target):
             members = [self._of_node(member, wait, workload) for member in node.members]
             return _MET if node.kind is GroupKind.NOT else Need(members, node.need)
+        if self._operation is Operation.UPGRADE and not self._is_for_new_job(node, workload):
+            return _MET
         if node.scheme.name == "kube":
             return self._of_object(node, workload)
         is_name = node.scheme.name == "dns" and not wait.connects
@@ -302,6 +318,15 @@ class Startup:
                 return self._applied(service)
             case _:
                 return _MET
+
+    def _is_for_new_job(self, target: Target, workload: Workload) -> bool:
+        """Return True if a target names a Job that an installation does not run."""
+        if target.scheme.name != "kube" or target[SELECTOR]:
+            return False
+        found = object_of(target, workload, self.stack)
+        if not isinstance(found, Workload) or found.lifetime is not Lifetime.TASK:
+            return False
+        return not takes_part(found, self.stack, Operation.INSTALL)
 
     def _of_object(self, target: Target, workload: Workload) -> Need:
         if target[SELECTOR]:

@@ -24,8 +24,8 @@ class PostBuild(Fields, frozen=True):
     substitute_from: tuple[ObjectReference, ...] = ()
 
 
-class Install(Fields, frozen=True):
-    """How Helm installs a chart."""
+class HelmAction(Fields, frozen=True):
+    """How Helm installs or upgrades a chart."""
 
     disable_wait: bool = False
     disable_wait_for_jobs: bool = False
@@ -56,7 +56,8 @@ class ReleaseSpec(Fields, frozen=True):
     depends_on: tuple[DependsOn, ...] = ()
     health_checks: tuple[ObjectReference, ...] = ()
     wait: bool = False
-    install: Install = Install()
+    install: HelmAction = HelmAction()
+    upgrade: HelmAction = HelmAction()
     post_build: PostBuild | None = None
 
 
@@ -185,12 +186,5 @@ class Release(FluxObject):
 
     @property
     def health_checks(self) -> list[Reference]:
-        """The objects in `healthChecks`. Flux ignores this list if it `waits_for_all`."""
+        """The objects in `healthChecks`. Flux ignores this list if `wait` is true."""
         return [check.seen_from(self.namespace) for check in self.spec.health_checks]
-
-    @property
-    def waits_for_all(self) -> bool:
-        """True if the release is ready only after all of its objects."""
-        if self.kind == "HelmRelease":
-            return not self.spec.install.disable_wait
-        return self.spec.wait
