@@ -9,6 +9,7 @@ from harness.builders import (
     verdicts,
     workload,
 )
+from service_precheck.stack.lint.cycles import check_cycles
 from service_precheck.stack.model.objects.base import RELEASES
 from tests.stack.inputs.trees import manifest
 
@@ -67,3 +68,26 @@ def test_releases_in_a_cluster(instance: str, expected: list[str]) -> None:
         item["metadata"]["creationTimestamp"] = "2027-01-01T00:00:00Z"
         item["metadata"]["labels"] = {"app.kubernetes.io/instance": name}
     assert verdicts(hook, db, service("db")) == expected
+
+
+@pytest.mark.parametrize("event", ["pre-install", "post-install", "pre-upgrade", "post-upgrade"])
+@pytest.mark.parametrize(
+    ("awaited", "weight", "count"), [("a", "0", 0), ("c", "0", 1), ("c", "-1", 0), ("a", "1", 1)]
+)
+def test_hooks_run_by_weight_and_name(event: str, awaited: str, weight: str, count: int) -> None:
+    """Helm runs one hook at a time, even if their weights are equal."""
+    other = workload(awaited, kind="Job", hook=event)
+    other["metadata"]["annotations"]["helm.sh/hook-weight"] = weight
+    waiter = workload("b", f"kube://job/{awaited}", kind="Job", hook=event)
+    cycles = list(check_cycles(graph_of(waiter, other)))
+    assert len(cycles) == count
+    for cycle in cycles:
+        assert ("by name" in cycle.problem) == (weight == "0")
+        assert cycle.remedy == f"give b a higher helm.sh/hook-weight than {awaited}"
+
+
+def test_argo_cd_starts_hooks_of_equal_weight_together() -> None:
+    """Unlike Helm, it waits only between waves."""
+    waiter = workload("a", "kube://job/b", kind="Job", hook="pre-install")
+    other = workload("b", kind="Job", hook="pre-install")
+    assert not list(check_cycles(graph_of(synced("web", waiter), synced("web", other))))

@@ -43,10 +43,15 @@ _HELM_PHASES_IN_ARGO = _HELM_PHASES[Operation.INSTALL] | _HELM_PHASES[Operation.
 
 
 class Rank(NamedTuple):
-    """The place of a workload in an order."""
+    """The place of a workload in an order.
+
+    Only Helm's hooks have a `name`. Helm runs them one at a time, and sorts those of equal weight
+    by name, whatever their kinds are. See `hookByWeight` in its `pkg/action/hooks.go`.
+    """
 
     phase: Phase
     weight: int
+    name: str = ""
 
 
 class Order(ABC):
@@ -88,6 +93,8 @@ class _Helm(Order):
             return f"{why} only after {first.name} is ready", _plain(then)
         if phase == self.ranks[then].phase:
             why = f"Helm creates the hook {then.name} only after the hook {first.name} has finished"
+            if self.ranks[first].weight == self.ranks[then].weight:
+                why += " (it sorts hooks of equal weight by name)"
             return why, f"give {first.name} a higher {WEIGHT} than {then.name}"
         why = f"Helm creates {then.name} only after the pre-{operation} hook {first.name}"
         return f"{why} has finished", _plain(first)
@@ -193,7 +200,8 @@ def _checks_applications(stack: Stack) -> bool:
 def _helm_rank(resource: Object, operation: Operation) -> Rank | None:
     if hooks := hooks_of(resource, HOOK):
         weight = _number(resource.annotations.get(WEIGHT, ""))
-        return _hook_rank(hooks, _HELM_PHASES[operation], weight)
+        rank = _hook_rank(hooks, _HELM_PHASES[operation], weight)
+        return rank and Rank(rank.phase, weight, resource.name)
     return Rank(Phase.DURING, 0)
 
 
