@@ -166,6 +166,36 @@ def test_errors(words: tuple[str, ...], message: str) -> None:
 
 def test_a_variable_of_a_gate_in_a_script() -> None:
     """The shell leaves `env(NAME)` to the gate, which waits for its value."""
-    setup = shell("/bin/service-precheck 'env(PEER):80' 'env(UNKNOWN):80'", PEER="api")
+    setup = shell("/bin/service-precheck 'env(PEER):80' 'env(UNKNOWN):80'", TEAM="shop")
     (edge,) = edges(with_pod(workload("web"), initContainers=[setup]), *app("api"))
     assert (edge["to"], edge["waits"]) == (["default/deployment/api"], True)
+
+
+@pytest.mark.parametrize("source", ["value", "valueFrom", "envFrom"])
+@pytest.mark.parametrize(
+    ("field", "script"),
+    [
+        ("containers", "serve"),
+        ("initContainers", "until curl $WAIT_URL; do sleep 1; done"),
+        ("initContainers", "wait-for-all"),
+    ],
+)
+def test_references_in_a_config_map(source: str, field: str, script: str) -> None:
+    """The kubelet replaces `$(NAME)` only in a `value` of the pod's own spec."""
+    url = "http://$(TEAM)-api:80"
+    container = shell(script, "wait", TEAM="shop")
+    if source == "envFrom":
+        container["envFrom"] = [{"configMapRef": {"name": "urls"}}]
+    else:
+        value = (
+            url if source == "value" else {"configMapKeyRef": {"name": "urls", "key": "WAIT_URL"}}
+        )
+        container["env"].append({"name": "WAIT_URL", source: value})
+    urls = {
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": "urls"},
+        "data": {"WAIT_URL": url},
+    }
+    found = edges(with_pod(workload("web"), **{field: [container]}), urls, *app("shop-api"))
+    assert [edge["address"] for edge in found] == ["shop-api"] * (source == "value")

@@ -39,7 +39,7 @@ def _public_values(container: ResolvedContainer) -> dict[str, str]:
     given = container.variables | container.secret_addresses
     public = {name: value for name, value in given.items() if not is_probably_secret(name)}
     known = container.links | public
-    return {name: as_started(value, known) for name, value in known.items()}
+    return {name: container.started_value(name, value, known) for name, value in known.items()}
 
 
 def _entrypoint(image: str, first_argument: str) -> list[str]:

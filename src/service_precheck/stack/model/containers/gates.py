@@ -242,11 +242,9 @@ class _Reader:
         yield from self._parsed.operands
         for path in self._parsed.options["from"]:
             yield from lines(container.files.get(path, ""), path)
-        # Kubernetes replaces no variables in a value from a ConfigMap.
-        literals = [item.name for item in container.spec.env if item.value is not None]
-        inserted = self._values if TARGETS_VARIABLE in literals else {}
         listed = container.variables.get(TARGETS_VARIABLE, "")
-        yield from lines(as_started(listed, inserted), TARGETS_VARIABLE)
+        listed = container.started_value(TARGETS_VARIABLE, listed, self._values)
+        yield from lines(listed, TARGETS_VARIABLE)
         # A variable such as PRECHECK_FROM counts like its option, even if its value is hidden.
         variables = dict.fromkeys(container.environment, "true") | container.variables
         parsed = read_gate_arguments(self._words, variables)

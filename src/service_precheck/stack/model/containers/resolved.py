@@ -133,13 +133,21 @@ class ResolvedContainer:
                 found[name] = address
         return found
 
+    def started_value(self, name: str, value: str, known: Mapping[str, str]) -> str:
+        """Return the value of a variable, after the kubelet has inserted the `known` variables.
+
+        It replaces no `$(NAME)` in a value from a ConfigMap or a Secret.
+        """
+        variable = self.declarations.get(name)
+        return value if variable is None or variable.source else as_started(value, known)
+
     def expanded(self) -> dict[str, str]:
-        """Return the variables and the addresses from Secrets, with each `$(NAME)` replaced."""
+        """Return the variables and the addresses from Secrets, as the container gets them."""
         values = dict(self.secret_addresses)
         known = ChainMap(values, self.links)
         for name, value in self.variables.items():
             if key_named(name).meaning is not Meaning.CREDENTIAL:
-                values[name] = as_started(value, known)[:MAX_VARIABLE_LENGTH]
+                values[name] = self.started_value(name, value, known)[:MAX_VARIABLE_LENGTH]
         return values
 
     @cached_property

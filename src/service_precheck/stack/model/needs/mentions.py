@@ -10,7 +10,7 @@ from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols import dns, tcp
 from service_precheck.reading import parse
-from service_precheck.stack.model.containers.resolved import as_started
+from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.containers.settings import (
     HOST_NAME,
     Candidate,
@@ -78,11 +78,13 @@ class Mentions:
                     addresses.append(Address("", host, port))
         return objects + self._likely_servers(addresses)
 
-    def in_variables(self, variables: Mapping[str, str]) -> list[Target]:
-        """Return the hosts in the values of variables. `DB_HOST` and `DB_PORT` belong together."""
+    def in_variables(
+        self, variables: Mapping[str, str], container: ResolvedContainer
+    ) -> list[Target]:
+        """Return the hosts in a container's variables. `DB_HOST` and `DB_PORT` belong together."""
         public = {name: value for name, value in variables.items() if not is_probably_secret(name)}
         values = {
-            name: as_started(value, public)
+            name: container.started_value(name, value, public)
             for name, value in public.items()
             if "\n" not in value and name not in DEPENDENCY_KINDS
         }

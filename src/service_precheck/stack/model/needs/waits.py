@@ -217,10 +217,12 @@ class _Program:
         for check in waits_in_variables(variables):
             yield from self._mentions.of_wait(check)
         names = [name for name in variables if name.startswith(("WAIT", "DEPENDENC"))]
-        yield from self._mentions.in_variables({name: variables[name] for name in names})
+        yield from self._mentions.in_variables(
+            {name: variables[name] for name in names}, self._container
+        )
 
     def _guesses(self) -> list[Target]:
-        targets = self._mentions.in_variables(self._container.variables)
+        targets = self._mentions.in_variables(self._container.variables, self._container)
         if not targets:
             targets = self._mentions.services_in(self._commands)
         return [target for target in targets if not self._is_own(target)]
