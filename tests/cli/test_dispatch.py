@@ -122,30 +122,47 @@ def test_reader_that_leaves_is_no_error() -> None:
     assert (done.returncode, done.stderr) == (141, b"")
 
 
+STACK = str(Path(__file__).parents[1] / "stack/stacks/two-wait-for-each-other")
+
+
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("redirection", "reason"),
+    [(">/dev/full", "No space left on device"), (">&-", "Bad file descriptor")],
+)
 @pytest.mark.parametrize(
     ("words", "status"),
     [
-        (["--help"], 0),
-        (["help", "causes"], 0),
+        (["--help"], 2),
+        (["help", "causes"], 2),
+        (["version"], 2),
+        (["completion", "bash"], 2),
+        (["explain", "localhost"], 2),
+        (["rbac", "kube://job/a"], 2),
+        (["graph", STACK], 2),
+        (["lint", "-o", "sarif", STACK], 2),
         (["check", "localhost"], 0),
         (["check", "file:///no"], 1),
     ],
 )
-def test_full_or_closed_output_changes_no_status(words: list[str], status: int) -> None:
-    """If standard output is full or closed, the exit status stays the same."""
-    with open("/dev/full", "wb") as full:
-        done = subprocess.run(
-            [*CLI, *words], stdout=full, stderr=subprocess.PIPE, timeout=50, check=False
-        )
-    assert (done.returncode, done.stderr) == (status, b"")
-    closed = subprocess.run(
-        ["/bin/sh", "-c", 'exec "$@" >&-', "sh", *CLI, *words],
-        stderr=subprocess.PIPE,
-        timeout=50,
-        check=False,
-    )
-    assert (closed.returncode, closed.stderr) == (status, b"")
+def test_full_or_closed_output(
+    words: list[str], status: int, redirection: str, reason: str
+) -> None:
+    """A subcommand fails if its result is lost. The result of `check` is its exit status."""
+    done = run(*words, command=["/bin/sh", "-c", f'exec "$@" {redirection}', "sh", *CLI])
+    assert done.status == status
+    assert done.stderr == f"precheck: cannot write to standard output: {reason}\n"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("unbuffered", ["", "1"])
+def test_output_that_fits_only_in_part(tmp_path: Path, unbuffered: str) -> None:
+    """A disk may fill up in the middle of the result. Unbuffered, Python would not notice that."""
+    command = ["/bin/sh", "-c", f'ulimit -f 1; exec "$@" >{tmp_path}/out', "sh", *CLI]
+    variables = {"PYTHONUNBUFFERED": unbuffered, "PYTHONDONTWRITEBYTECODE": "1"}
+    done = run("help", "causes", command=command, env=variables)
+    assert done.status == 2
+    assert "cannot write to standard output" in done.stderr
 
 
 @pytest.mark.slow

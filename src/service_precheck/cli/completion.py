@@ -22,6 +22,7 @@ from service_precheck.targets.values import FLAG, PATH
 
 from . import subcommands
 from .help import known_words
+from .printing import print_result
 from .syntax import Syntax
 
 SHELLS = ("bash", "zsh")
@@ -44,8 +45,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
             script = argcomplete.shellcode(
                 [GATE, "precheck"], use_defaults=False, shell=shell, argcomplete_script="precheck"
             )
-            print(script)
-            return 0
+            return print_result(f"{script}\n", 0)
     advice = f"use one of {', '.join(SHELLS)}"
     raise invalid("the name of the shell is missing or not supported", advice)
 

@@ -15,6 +15,7 @@ from service_precheck.targets.masking import mask
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import PATH
 
+from .printing import print_result
 from .syntax import Syntax
 
 OPTIONS = (
@@ -47,5 +48,4 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         found, errors = discover_here(root, request.environment)
         advice = way_to_settings(root, request.environment)
         blocks.append("\n".join(explained_auto(auto, found, errors, advice)))
-    print(*blocks, sep="\n\n")
-    return 0
+    return print_result("\n\n".join(blocks) + "\n", 0)

@@ -13,7 +13,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import ValueKind, choice
 
-from .printing import print_error
+from .printing import print_error, print_result
 from .stacks import INPUT_OPTIONS, MAX_PLACES, read_inputs
 from .syntax import Syntax
 
@@ -60,8 +60,8 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         raise invalid("there are no workloads", "check the path or namespace")
     for stack in stacks:
         _note_missing_templates(stack)
-    print(*FORMATS[parsed.options["output"]](graphs), sep="\n")
-    return status
+    lines = FORMATS[parsed.options["output"]](graphs)
+    return print_result("\n".join(lines) + "\n", status)
 
 
 def _warn_about_fields(stacks: list[Stack]) -> None:

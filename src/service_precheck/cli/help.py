@@ -23,6 +23,7 @@ from service_precheck.targets.target import Scheme
 from service_precheck.targets.values import choice
 
 from . import gate, subcommands
+from .printing import print_result
 from .syntax import Syntax
 
 OPTIONS = (
@@ -57,8 +58,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     if not parsed.options["in"] and any(map(_depends_on_runtime, words)):
         others = " or ".join(f"--in {other}" for other in Runtime if other is not runtime)
         pages.append(f"If the gate runs somewhere else, add {others}.\n")
-    print("\n".join(pages) or subcommands.overview(), end="")
-    return 0
+    return print_result("\n".join(pages) or subcommands.overview(), 0)
 
 
 def known_words() -> list[str]:

@@ -17,7 +17,7 @@ from service_precheck.targets.masking import mask
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import FLAG, PATH, choice
 
-from .printing import print_error
+from .printing import print_error, print_result
 from .stacks import INPUT_OPTIONS, read_inputs
 from .syntax import Syntax
 
@@ -64,10 +64,14 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         _write(sarif_file, "".join(sarif(report)))
     for note in skip_notes(inputs.stacks):
         print_error(f"{SYNTAX.program}: {escaped(note, MAX_LINE_LENGTH)}\n")
-    print(*FORMATS[parsed.options["output"]](report), sep="\n")
-    if inputs.broken:
+    lines = FORMATS[parsed.options["output"]](report)
+    return print_result("\n".join(lines) + "\n", _status(report, strict=parsed.options["strict"]))
+
+
+def _status(report: LintReport, *, strict: bool) -> int:
+    if report.inputs.broken:
         return UsageError.exit_status
-    if parsed.options["strict"] and report.count(Level.WARNING):
+    if strict and report.count(Level.WARNING):
         return 1
     return 1 if report.count(Level.ERROR) else 0
 

@@ -1,5 +1,11 @@
-"""Print the results and errors of subcommands. Unlike the gate, they wait for a slow reader."""
+"""Print the results and errors of subcommands. Unlike the gate, they wait for a slow reader.
 
+If its text is the result of a subcommand, it calls `print_result`, and fails if the text is lost.
+If its exit status is the result, as for `check` and `why`, it calls `print`. A full disk then does
+not turn a healthy service into a failed one.
+"""
+
+import errno
 import io
 import os
 import sys
@@ -7,8 +13,10 @@ from contextlib import suppress
 from typing import TextIO
 
 from service_precheck.arguments import HELP_COLUMNS
+from service_precheck.core.errors import UsageError
 from service_precheck.core.text import safe_for_ci
 from service_precheck.report.output import STDERR
+from service_precheck.system.environment import command_name
 
 # 128 plus SIGPIPE, which Windows lacks.
 BROKEN_PIPE_STATUS = 141
@@ -19,8 +27,8 @@ class ResultBuffer(io.StringIO):
 
     def __init__(self) -> None:
         super().__init__()
-        self._stream = sys.stdout
-        self._has_broken_pipe = False
+        self.stream = sys.stdout
+        self._error: OSError | None = None
 
     def flush(self) -> None:
         """Print the text so far."""
@@ -28,21 +36,32 @@ class ResultBuffer(io.StringIO):
         self.seek(0)
         self.truncate()
         try:
-            _write(self._stream, text)
+            _write(self.stream, text)
         except OSError as error:
-            self._has_broken_pipe = isinstance(error, BrokenPipeError)
+            self._error = error
 
     def finish(self, status: int) -> int:
-        """Print the rest, and return the exit status."""
+        """Print the rest, and return the exit status. A full or closed output keeps it."""
         self.flush()
-        return BROKEN_PIPE_STATUS if self._has_broken_pipe else status
+        return _report_lost_output(self._error, status) if self._error else status
 
 
 def print_result(text: str, status: int) -> int:
-    """Print a text, and return the exit status. A full or closed output does not change it."""
-    result = ResultBuffer()
-    result.write(text)
-    return result.finish(status)
+    """Print a text, and return the exit status. It is 2 if the output is full or closed."""
+    stream = sys.stdout.stream if isinstance(sys.stdout, ResultBuffer) else sys.stdout
+    try:
+        _write(stream, text)
+    except OSError as error:
+        return _report_lost_output(error, UsageError.exit_status)
+    return status
+
+
+def _report_lost_output(error: OSError, status: int) -> int:
+    """Print an error, and return the exit status. A reader that has left needs no message."""
+    if isinstance(error, BrokenPipeError):
+        return BROKEN_PIPE_STATUS
+    print_error(f"{command_name()}: cannot write to standard output: {error.strerror}\n")
+    return status
 
 
 def print_error(text: str) -> None:
@@ -65,12 +84,20 @@ def wrapped_for_terminal(text: str) -> str:
 
 def _write(stream: TextIO | None, text: str) -> None:
     """Write a text, with escapes for the characters that the encoding lacks. Raises OSError."""
-    if stream is None:
+    if not text:
         return
+    if stream is None:
+        raise OSError(errno.EBADF, os.strerror(errno.EBADF))
     encoding = stream.encoding or "utf-8"
+    text = safe_for_ci(text).encode(encoding, "backslashreplace").decode(encoding)
     try:
-        stream.write(safe_for_ci(text).encode(encoding, "backslashreplace").decode(encoding))
-        stream.flush()
+        if isinstance(getattr(stream, "buffer", None), io.FileIO):
+            # With PYTHONUNBUFFERED, the stream would not notice that only a part of the text fits.
+            with open(stream.fileno(), "w", encoding=encoding, closefd=False) as buffered:
+                buffered.write(text)
+        else:
+            stream.write(text)
+            stream.flush()
     except OSError:
         # Otherwise, the interpreter would flush again when it exits, and report the error.
         os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())

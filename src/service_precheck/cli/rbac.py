@@ -6,7 +6,6 @@ from the API server. Any logged-in user may do this.
 """
 
 import re
-import sys
 from collections.abc import Mapping
 
 from service_precheck.arguments import FROM
@@ -25,7 +24,7 @@ from service_precheck.targets.option import Option
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import ValueKind
 
-from .printing import print_error
+from .printing import print_error, print_result
 from .syntax import Syntax
 
 
@@ -72,10 +71,8 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
                 "knows; use a kubeconfig file for a cluster that has this kind\n"
             )
             return 1
-    sys.stdout.write(
-        "---\n".join(manifests(rules, namespace, account, request.options["name"] or ""))
-    )
-    return 0
+    documents = manifests(rules, namespace, account, request.options["name"] or "")
+    return print_result("---\n".join(documents), 0)
 
 
 def _rule(target: Target, namespace: str) -> WatchRule:

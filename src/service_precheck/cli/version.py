@@ -6,6 +6,7 @@ from service_precheck.core.errors import invalid
 from service_precheck.core.project import VERSION
 from service_precheck.system.environment import command_name
 
+from .printing import print_result
 from .syntax import Syntax
 
 SYNTAX = Syntax("version", "[-h]", "Print the version.")
@@ -16,5 +17,4 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     if SYNTAX.read(arguments).operands:
         advice = "remove them, or write dns://version for a host with this name"
         raise invalid("this subcommand takes no arguments", advice)
-    print(f"{command_name()} {VERSION}")
-    return 0
+    return print_result(f"{command_name()} {VERSION}\n", 0)
