@@ -18,6 +18,8 @@ ROWS = (
     """targets.target.MAX_TARGET_LENGTH targets.syntax.reader.MAX_REFERENCES
     targets.syntax.reader.MAX_DEPTH targets.building.connections.MAX_HOSTS""",
     "migrations.listing.MAX_ENTRIES migrations.listing.MAX_DEPTH migrations.listing.MAX_FILE_BYTES",
+    "stack.inputs.files.MAX_INPUT_BYTES",
+    "stack.inputs.files.MAX_SEARCHED_BYTES",
     "system.files.MAX_SECRET_BYTES",
     "kubernetes.kubeconfig_fields.MAX_FILE_BYTES",
     "discovery.servers.index.MAX_VALUE_LENGTH",

@@ -48,6 +48,8 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the graph, and return the exit status."""
     parsed = SYNTAX.read(arguments)
     inputs = read_inputs(SYNTAX.program, parsed)
+    for note in inputs.size_notes():
+        print_error(f"{SYNTAX.program}: {escaped(note)}\n")
     stacks = inputs.stacks
     _warn_about_fields(stacks)
     status = ExitStatus.INVALID_INPUT if inputs.broken else 0

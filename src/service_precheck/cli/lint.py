@@ -62,7 +62,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     report = LintReport.of(inputs, VERSION)
     if sarif_file:
         _write(sarif_file, "".join(sarif(report)))
-    for note in skip_notes(inputs.stacks):
+    for note in (*inputs.size_notes(), *skip_notes(inputs.stacks)):
         print_error(f"{SYNTAX.program}: {escaped(note, MAX_LINE_LENGTH)}\n")
     lines = FORMATS[parsed.options["output"]](report)
     return print_result("\n".join(lines) + "\n", _status(report, strict=parsed.options["strict"]))

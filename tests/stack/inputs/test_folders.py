@@ -1,6 +1,8 @@
 """The stacks in folders, and the inputs that other tools must render first."""
 
 import io
+import json
+import tracemalloc
 from pathlib import Path
 
 import pytest
@@ -9,6 +11,7 @@ from harness.builders import applied, release, service, workload
 from harness.process import call
 from service_precheck.cli import lint
 from service_precheck.core.errors import UsageError
+from service_precheck.stack.inputs.files import MAX_SEARCHED_BYTES
 from service_precheck.stack.inputs.manifests import read_stacks
 from tests.stack.inputs.trees import manifest, read, services, write
 
@@ -79,3 +82,42 @@ def test_a_file_that_is_named_twice() -> None:
     """It is not a second environment."""
     write({"a.yaml": service("a")})
     assert len(read_stacks([".", str(Path("a.yaml").absolute())]).stacks) == 1
+
+
+@pytest.mark.parametrize("subcommand", ["lint", "graph"])
+def test_a_large_unrelated_file(subcommand: str) -> None:
+    """The commands skip it with a note, and never hold all of it in memory."""
+    write({"a.yaml": workload("a")})
+    size = Path("data.json").write_bytes(b"[" + b'{"id": 1},' * 5_000_000 + b"{}]")
+    call(subcommand, "a.yaml")  # The imports must not count.
+    tracemalloc.start()
+    try:
+        done = call(subcommand, ".")
+        peak = tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+    assert done.status == 0
+    assert "skipped data.json: its first 4 MiB contain no Kubernetes object" in done.stderr
+    assert peak < size / 2
+
+
+def test_a_large_manifest() -> None:
+    """It counts to its end if it starts with an object, or if the user names it."""
+    padding = f"# {'x' * MAX_SEARCHED_BYTES}\n"
+    first, last = (f"---\n{json.dumps(service(name))}\n" for name in "ab")
+    Path("a.yaml").write_text(first + padding + last)
+    assert len(read_stacks(["."]).stacks[0].services) == 2
+    Path("a.yaml").write_text(padding + last)
+    assert len(read_stacks(["a.yaml"]).stacks[0].services) == 1
+
+
+@pytest.mark.parametrize("operand", [".", "a.yaml", "-"])
+def test_the_limit_for_any_input(operand: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A manifest above the limit is an error, wherever it comes from."""
+    monkeypatch.setattr("service_precheck.stack.inputs.files.MAX_INPUT_BYTES", MAX_SEARCHED_BYTES)
+    content = b"kind: List\n" + b" " * MAX_SEARCHED_BYTES
+    Path("a.yaml").write_bytes(content)
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(content)))
+    done = call("lint", operand)
+    assert done.status == 2
+    assert "the input is larger than 256 MiB" in done.stderr

@@ -6,6 +6,7 @@ import re
 import shlex
 import sys
 from pathlib import Path
+from typing import BinaryIO
 
 from service_precheck.core.errors import invalid
 from service_precheck.formats.text import InvalidText, decoded
@@ -18,6 +19,10 @@ from .helm import Chart, templates_by_line
 from .skipped_inputs import BrokenFile, SkippedInput, SkipReason
 
 STDIN = Path("-")
+MAX_INPUT_BYTES = 256 << 20
+# Below a folder, a larger file counts only if a manifest starts within this many bytes. Parsing
+# needs ten times the size of a file in memory, and the file may be unrelated.
+MAX_SEARCHED_BYTES = 4 << 20
 _SUFFIXES = (".yaml", ".yml", ".json")
 _SKIPPED_FOLDERS = (".git", ".terraform", ".venv", "node_modules")
 # A folder with one of these files is the input of another tool.
@@ -34,6 +39,12 @@ _MANIFEST = re.compile(r'^(apiVersion|kind):|^ {0,4}(\{ *"?|\t?")apiVersion"? *:
 _MARKUP = re.compile(r"\{[{%#]|<%|%\{|^ *\$", re.MULTILINE)
 # How a value from SOPS starts, as text and in base64.
 _CIPHERTEXT = ("ENC[AES256_GCM,", "RU5DW0FFUzI1Nl9HQ00s")
+_TOO_LARGE = f"the input is larger than {MAX_INPUT_BYTES >> 20} MiB"
+_SPLIT_IT = "split it into several files"
+
+
+class _TooLarge(Exception):
+    """Raised for a file or a pipe with more than MAX_INPUT_BYTES."""
 
 
 class ManifestFiles:
@@ -41,6 +52,7 @@ class ManifestFiles:
 
     `namespace` is for objects that do not name one. `program` is our command, for advice.
     An object from a template of the `chart` has that file as its source.
+    `too_large` has the files below a folder in which the search for a manifest gave up.
     """
 
     def __init__(self, namespace: str, program: str, chart: Chart | None) -> None:
@@ -51,22 +63,26 @@ class ManifestFiles:
         self.documents: dict[Path, list[Document]] = {}
         self.broken: set[BrokenFile] = set()
         self.skipped: set[SkippedInput] = set()
+        self.too_large: set[str] = set()
 
     def add(self, given: str) -> None:
         """Read a path that the user has named. `-` is standard input. Raises UsageError."""
         path = Path(given)
         try:
             if given == "-":
-                self._parse(STDIN, _decoded(sys.stdin.buffer.read()))
+                self._parse(STDIN, _read_whole(sys.stdin.buffer))
             elif os.path.isdir(given):
                 self._reject_unrendered(path, os.listdir(path))
                 self._add_folder(path)
             else:
-                source = _decoded(path.read_bytes())
+                with path.open("rb") as stream:
+                    source = _read_whole(stream)
                 self._reject_unrendered(path.parent, [path.name])
                 self._parse(path, source)
         except OSError as error:
             raise invalid(f"cannot read the file: {error.strerror}", given=mask(given)) from error
+        except _TooLarge:
+            raise invalid(_TOO_LARGE, _SPLIT_IT, given=mask(given)) from None
 
     def _reject_unrendered(self, folder: Path, names: list[str]) -> None:
         if kind := _unrendered(names):
@@ -96,12 +112,24 @@ class ManifestFiles:
             self._skip(SkipReason.LINK, file)
         elif os.path.isfile(file):
             try:
-                source = _decoded(file.read_bytes())
+                self._search(file)
             except OSError as error:
                 self._add_unreadable(error)
-                return
-            if _looks_like_manifest(source):
-                self._parse(file, source)
+            except _TooLarge:
+                self.broken.add(BrokenFile(str(file), 1, _TOO_LARGE, _SPLIT_IT))
+
+    def _search(self, file: Path) -> None:
+        """Parse a file if it looks like a manifest. Raises OSError and _TooLarge."""
+        with file.open("rb") as stream:
+            start = _decoded(stream.read(MAX_SEARCHED_BYTES))
+            if not stream.read(1):
+                if _looks_like_manifest(start):
+                    self._parse(file, start)
+            elif _MANIFEST.search(start):
+                stream.seek(0)
+                self._parse(file, _read_whole(stream))
+            else:
+                self.too_large.add(str(file))
 
     def _add_unreadable(self, error: OSError) -> None:
         problem = f"cannot read the file: {error.strerror}"
@@ -170,6 +198,17 @@ def _looks_like_manifest(source: str) -> bool:
         return not part(json.loads(source)).keys().isdisjoint(("apiVersion", "kind"))
     except ValueError, RecursionError:
         return bool(_MANIFEST.search(source))
+
+
+def _read_whole(stream: BinaryIO) -> str:
+    """Return the text of a file or a pipe. Raises OSError and _TooLarge."""
+    data = bytearray()
+    # A single `read` would allocate the whole limit.
+    while chunk := stream.read(1 << 20):
+        data += chunk
+        if len(data) > MAX_INPUT_BYTES:
+            raise _TooLarge
+    return _decoded(bytes(data))
 
 
 def _decoded(data: bytes) -> str:

@@ -13,7 +13,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.producer import unread_gitops_objects
 
 from .environments import Environment, environments
-from .files import STDIN, ManifestFiles, name_of
+from .files import MAX_SEARCHED_BYTES, STDIN, ManifestFiles, name_of
 from .helm import Chart
 from .schema_errors import wrong_fields
 from .skipped_inputs import BrokenFile, SkippedInput, SkipReason
@@ -26,6 +26,13 @@ class Inputs:
     stacks: list[Stack]
     broken: Sequence[BrokenFile] = ()
     unseen: Mapping[SkipReason, list[str]] = field(default_factory=dict)
+    too_large: Sequence[str] = ()
+
+    def size_notes(self) -> Iterator[str]:
+        """Yield a note for each file that is too large to search for manifests."""
+        reason = f"its first {MAX_SEARCHED_BYTES >> 20} MiB contain no Kubernetes object"
+        for file in self.too_large:
+            yield f"skipped {file}: {reason}; to read all of it, name it as a path"
 
 
 def read_stacks(
@@ -54,7 +61,7 @@ def read_stacks(
         if places := sorted(item.place for item in skipped if item.kind is kind):
             unseen[kind] = places
     running = [stack for stack in stacks if stack.workloads or stack.releases or stack.services]
-    return Inputs(running or stacks, sorted(files.broken), unseen)
+    return Inputs(running or stacks, sorted(files.broken), unseen, sorted(files.too_large))
 
 
 def read_objects(paths: Sequence[str], namespace: str, program: str) -> list[Object]:
