@@ -51,8 +51,8 @@ def test_lint_of_a_namespace(namespace: Namespace) -> None:
     assert done.status == 1
     assert done.stdout.startswith(f"{namespace.name}: error: deployment/")
     assert done.stdout.endswith("[cycle]\nchecked 2 workloads: 1 error, 0 warnings\n")
-    report = json.loads(user.precheck("lint", "--cluster", "-o", "sarif").stdout)
-    assert [result["ruleId"] for result in report["runs"][0]["results"]] == ["cycle"]
+    report = json.loads(user.precheck("lint", "--cluster", "-o", "json").stdout)
+    assert [finding["rule"] for finding in report["findings"]] == ["cycle"]
     assert not list(namespace.cluster.audit(f"/{namespace.name}/secrets"))
 
 

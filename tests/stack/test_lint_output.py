@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from harness.builders import service, workload
+from harness.process import call
 from service_precheck.cli import lint
 from service_precheck.stack.inputs.manifests import Inputs
 from service_precheck.stack.inputs.skipped_inputs import BrokenFile, SkipReason
@@ -72,6 +73,18 @@ def test_strict(targets: tuple[str, ...], status: int, tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a", *targets)))
     assert lint.run([str(tmp_path)], {}) == 0
     assert lint.run(["--strict", str(tmp_path)], {}) == status
+
+
+@pytest.mark.parametrize("output", ["--output=sarif", "--sarif-file=report.sarif"])
+@pytest.mark.parametrize("cluster", ["--cluster", "-A", "--context=a", "--kubeconfig=a"])
+def test_no_sarif_for_a_cluster(
+    output: str, cluster: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """GitHub rejects results without a file. So lint refuses before it looks for kubectl."""
+    monkeypatch.chdir(tmp_path)
+    done = call("lint", cluster, output, env={"PATH": str(tmp_path)})
+    assert done.status == 2
+    assert "SARIF needs a file for each finding" in done.stderr
 
 
 def test_the_hook_checks_the_whole_folder(monkeypatch: pytest.MonkeyPatch) -> None:

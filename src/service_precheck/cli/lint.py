@@ -48,6 +48,7 @@ MORE_KINDS = (
     "networkpolicies.networking.k8s.io",
     "scaledobjects.keda.sh",
 )
+_CLUSTER_OPTIONS = ("cluster", "all-namespaces", "context", "kubeconfig")
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
@@ -57,6 +58,10 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     if sarif_file:
         # If this run fails, CI must not upload a report that the repository has supplied.
         _write(sarif_file, "")
+    needs_sarif = sarif_file or parsed.options["output"] == "sarif"
+    if needs_sarif and any(parsed.options[name] for name in _CLUSTER_OPTIONS):
+        problem = "SARIF needs a file for each finding, but the objects of a cluster have none"
+        raise invalid(problem, "use --output json instead, or check the manifests")
     chart = Chart.read(parsed.options["chart"]) if parsed.options["chart"] else None
     inputs = read_inputs(SYNTAX.program, parsed, MORE_KINDS, chart)
     report = LintReport.of(inputs, VERSION)

@@ -48,14 +48,15 @@ def _results(report: LintReport) -> Iterator[dict[str, object]]:
 
 
 def _result(rule: Rule, level: Level, message: str, source: str) -> dict[str, object]:
-    result: dict[str, object] = {"ruleId": rule, "level": level, "message": {"text": message}}
-    # The objects of a cluster have no source.
-    if source:
-        file, line = split_source(source)
-        # GitHub requires a line, even for a result about a whole file.
-        location = {"artifactLocation": {"uri": _uri(file)}, "region": {"startLine": line or 1}}
-        result["locations"] = [{"physicalLocation": location}]
-    return result
+    file, line = split_source(source)
+    # GitHub requires a line, even for a result about a whole file.
+    location = {"artifactLocation": {"uri": _uri(file)}, "region": {"startLine": line or 1}}
+    return {
+        "ruleId": rule,
+        "level": level,
+        "message": {"text": message},
+        "locations": [{"physicalLocation": location}],
+    }
 
 
 def _uri(file: str) -> str:
