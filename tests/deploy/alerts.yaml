@@ -1,4 +1,4 @@
-# promtool runs these tests of deploy/alerts.yaml.
+# Tests of deploy/alerts.yaml for `promtool test rules`. `test_alerts.py` runs them.
 rule_files: [../../deploy/alerts.yaml]
 tests:
   - name: a gate that waits, fails and backs off has one alert
@@ -17,9 +17,9 @@ tests:
       - alertname: GateBlocksPod
         eval_time: 10m
         exp_alerts:
-          - exp_labels: {namespace: shop, pod: a, severity: warning}
+          - exp_labels: {namespace: shop, severity: warning}
             exp_annotations:
-              summary: A gate has blocked the pod a for 10 minutes.
+              summary: Gates have blocked 1 pod in the namespace shop for 10 minutes.
               description: To find the cause, run `precheck why -n shop`.
   - name: a wait of three minutes has an alert, and a short wait has none
     interval: 30s
@@ -32,11 +32,36 @@ tests:
       - alertname: GateDelaysPod
         eval_time: 2m
         exp_alerts:
-          - exp_labels: {namespace: shop, pod: a, severity: info}
+          - exp_labels: {namespace: shop, severity: info}
             exp_annotations:
-              summary: A gate has delayed the pod a for more than a minute.
-              description: Run `precheck why -n shop`, even if the pod has started.
+              summary: Gates have delayed 1 pod in the namespace shop for more than a minute.
+              description: Run `precheck why -n shop`, even if the pods have started.
       - {alertname: GateDelaysPod, eval_time: 4m, exp_alerts: []}
+  - name: each namespace has its own alert, and a pod with two gates counts once
+    interval: 1m
+    input_series:
+      - series: kube_pod_status_phase{namespace="shop", pod="a", phase="Pending"}
+        values: 1+0x15
+      - series: kube_pod_init_container_status_running{namespace="shop", pod="a", container="precheck"}
+        values: 1+0x4 0+0x10
+      - series: kube_pod_init_container_status_running{namespace="shop", pod="a", container="precheck-injected"}
+        values: 0+0x4 1+0x10
+      - series: kube_pod_status_phase{namespace="blog", pod="a", phase="Pending"}
+        values: 1+0x15
+      - series: kube_pod_init_container_status_waiting_reason{namespace="blog", pod="a", container="precheck", reason="ImagePullBackOff"}
+        values: 1+0x15
+    alert_rule_test:
+      - alertname: GateBlocksPod
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {namespace: shop, severity: warning}
+            exp_annotations:
+              summary: Gates have blocked 1 pod in the namespace shop for 10 minutes.
+              description: To find the cause, run `precheck why -n shop`.
+          - exp_labels: {namespace: blog, severity: warning}
+            exp_annotations:
+              summary: Gates have blocked 1 pod in the namespace blog for 10 minutes.
+              description: To find the cause, run `precheck why -n blog`.
   - name: other init containers and a monitor's sidecar have none
     interval: 1m
     input_series:

@@ -10,7 +10,7 @@ import yaml
 from harness.builders import annotated, service, verdicts, with_pod, workload
 from harness.deploy import Object, helm_template, with_component
 from harness.guides import blocks, guide
-from harness.process import call, need, need_cached
+from harness.process import call, need_cached
 from image.release import pack_deploy
 from service_precheck.core.project import IMAGE, VERSION
 from service_precheck.stack.model.api.injection import COMPONENT_GATE, CONTAINER, INJECT
@@ -189,9 +189,3 @@ def test_a_hand_written_gate_stays() -> None:
     (web,) = with_component(labelled(initContainers=[own]))
     assert web["spec"]["template"]["spec"]["initContainers"][0] == own
     assert verdicts(web, *SERVERS) == ["warning annotation"]
-
-
-def test_the_alert() -> None:
-    """promtool runs the tests in `alerts.yaml`, next to this file."""
-    command = [need("promtool", "prometheus"), "test", "rules", "alerts.yaml"]
-    subprocess.run(command, cwd=Path(__file__).parent, check=True)
