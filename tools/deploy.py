@@ -2,6 +2,7 @@
 
 Helm renders `policy.yaml` from the chart. The Component needs the same patches for two places of
 a pod template, and all of them again for Flux's post-renderer. kustomize has no loops for that.
+The chart gets a copy of `alerts.yaml`, because Helm reads no file outside a chart.
 """
 
 import re
@@ -87,6 +88,7 @@ def generated() -> dict[Path, str]:
     texts = {
         "component/kustomization.yaml": COMPONENT.format(patches=patches),
         "component/post-renderer.yaml": POST_RENDERER + indent(patches, " " * 6),
+        "chart/files/alerts.yaml": (DEPLOY / "alerts.yaml").read_text(),
     }
     return {DEPLOY / name: NOTICE + text for name, text in texts.items()}
 

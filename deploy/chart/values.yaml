@@ -13,3 +13,10 @@ enabled: true
 # Before an installation or upgrade, a Job in the release's namespace checks that the image runs.
 # Skip it if it cannot run there, for example because that namespace lacks the pull Secret.
 skipImageCheck: false
+prometheusRule:
+  # Install the alerts about gates. They need the Prometheus Operator and kube-state-metrics.
+  enabled: false
+  # These labels must match the ruleSelector of your Prometheus, for example {release: kube-prometheus-stack}.
+  labels: {}
+  # This namespace must match its ruleNamespaceSelector. The default is the release's namespace.
+  namespace: ""

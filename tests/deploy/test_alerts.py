@@ -6,13 +6,13 @@ it reports at each step, `.` while it does not fire, and `?` where the step is n
 """
 
 import json
-import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 import yaml
 
+from harness.deploy import helm_template
 from harness.process import need
 from tools.deploy import DEPLOY
 
@@ -23,10 +23,15 @@ BLOCKS, DELAYS = "GateBlocksPod", "GateDelaysPod"
 STEP_SECONDS = {BLOCKS: 60, DELAYS: 6}
 
 
-@pytest.fixture
-def rules(tmp_path: Path) -> Path:
-    """Return a rule file in a folder of its own."""
-    return Path(shutil.copy(DEPLOY / "alerts.yaml", tmp_path))
+@pytest.fixture(params=["file", "chart"])
+def rules(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
+    """Return the plain rule file or the chart's rules, in a folder of their own."""
+    if request.param == "file":
+        return (DEPLOY / "alerts.yaml").copy_into(tmp_path)
+    text = helm_template("--set=prometheusRule.enabled=true", "--show-only=templates/alerts.yaml")
+    file = tmp_path / "alerts.yaml"
+    file.write_text(json.dumps(yaml.safe_load(text)["spec"]))
+    return file
 
 
 @pytest.fixture(params=[BLOCKS, DELAYS])

@@ -14,7 +14,7 @@ from harness.process import call, need_cached
 from image.release import pack_deploy
 from service_precheck.core.project import IMAGE, VERSION
 from service_precheck.stack.model.api.injection import COMPONENT_GATE, CONTAINER, INJECT
-from tools.deploy import policy_file
+from tools.deploy import DEPLOY, policy_file
 
 pytestmark = [pytest.mark.system, pytest.mark.smoke]
 
@@ -113,7 +113,52 @@ def test_names_of_namespaces_stay_text() -> None:
     assert by_name["values"] == ["no", "123"]
 
 
-@pytest.mark.parametrize("value", ["namespace=shop", 'image=a"b', "image.tag=1", "beta=yes"])
+def prometheus_rules(*options: str, chart: Path = DEPLOY / "chart") -> list[Object]:
+    rendered = objects(helm_template(*options, chart=chart))
+    return [item for item in rendered if item["kind"] == "PrometheusRule"]
+
+
+@pytest.mark.parametrize("options", [[], ["--set=prometheusRule=null"]])
+def test_the_alerts_are_off_by_default(options: list[str]) -> None:
+    """Most clusters lack the CRD. The reused values of an older release lack the whole key."""
+    assert prometheus_rules(*options) == []
+
+
+def test_the_released_chart_has_the_alerts(tmp_path: Path) -> None:
+    """It installs the rules of the release's `alerts.yaml` in the Helm release's namespace."""
+    pack_deploy(VERSION, PINNED, tmp_path)
+    chart = tmp_path / f"service-precheck-chart-{VERSION}.tgz"
+    (rule,) = prometheus_rules("--set=prometheusRule.enabled=true", "--namespace=ops", chart=chart)
+    assert rule["metadata"] == {"name": "service-precheck", "namespace": "ops"}
+    assert rule["spec"] == yaml.safe_load((tmp_path / "alerts.yaml").read_text())
+
+
+def test_prometheus_can_select_the_alerts() -> None:
+    """Users set the labels and the namespace. Both stay text."""
+    values = {"enabled": True, "labels": {"release": "kps", "a.example/b": "on"}, "namespace": "1"}
+    (rule,) = prometheus_rules(f"--set-json=prometheusRule={json.dumps(values)}")
+    assert rule["metadata"]["labels"] == values["labels"]
+    assert rule["metadata"]["namespace"] == "1"
+
+
+def test_the_alerts_stay_while_the_policy_is_off() -> None:
+    """Existing pods keep their gates."""
+    assert len(prometheus_rules("--set=enabled=false,prometheusRule.enabled=true")) == 1
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        "namespace=shop",
+        'image=a"b',
+        "image.tag=1",
+        "beta=yes",
+        "prometheusRule=true",
+        "prometheusRule.enable=true",
+        "prometheusRule.labels.release=1",
+        "prometheusRule.namespace=a/b",
+    ],
+)
 def test_invalid_values(value: str, capfd: pytest.CaptureFixture[str]) -> None:
     """Helm would ignore a misspelled value, and a quote would end a string in the policy."""
     with pytest.raises(subprocess.CalledProcessError):
