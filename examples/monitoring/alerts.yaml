@@ -97,25 +97,47 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.dependency }} fail"
 
-      - alert: ReplicaNotReady
+      # Each replica counts after its own 10 minutes. `for:` would also fire for a stream of replicas that start slowly.
+      - record: instance:precheck_not_ready
         expr: last_over_time(precheck_ready[1h]) == 0 and up
-        for: 10m
+      - record: namespace:precheck_not_ready:count
+        expr: >-
+          count by (namespace) (
+            count_over_time(instance:precheck_not_ready[10m:15s]) >= 40
+            and instance:precheck_not_ready offset 10m and instance:precheck_not_ready
+          )
+      # If those replicas are replaced while others are not ready, the alert keeps the last count.
+      - alert: ReplicaNotReady
+        expr: >-
+          namespace:precheck_not_ready:count
+          or last_over_time(namespace:precheck_not_ready:count[11m])
+            and on (namespace) instance:precheck_not_ready
+            and on (namespace) ALERTS{alertname="ReplicaNotReady"}
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.pod }} is not ready"
+          summary: >-
+            {{ $value }} {{ if gt $value 1.0 }}replicas are{{ else }}replica is{{ end }} not ready
+            in the namespace {{ $labels.namespace }}
           description: >-
-            This replica cannot use these dependencies:
-            {{- range query (printf "instance:precheck_dependency_down{instance=%q}" $labels.instance) }}
+            Replicas that are not ready cannot use these dependencies:
+            {{- range query (printf "count by (dependency) (instance:precheck_dependency_down{namespace=%q} and on (namespace, pod, instance) instance:precheck_not_ready)" $labels.namespace) | sortByLabel "dependency" }}
             {{ .Labels.dependency }}
             {{- end }}.
 
       - record: job:precheck_absent
         expr: absent(up{job="precheck"})
+      # The alert has the label `job` only if Prometheus knows of no monitor at all.
       - alert: MonitorNotScraped
         expr: >-
-          count_over_time(instance:precheck_silent[7m:15s]) > 20
+          count by (namespace) (count_over_time(instance:precheck_silent[7m:15s]) > 20)
           or count_over_time(job:precheck_absent[7m:15s]) > 20
         labels: {severity: warning}
         annotations:
-          summary: "Prometheus gets few or no metrics from {{ or $labels.pod `any monitor` }}"
-          description: This can be an outage, because blocked or restarting workers cannot answer.
+          summary: >-
+            Prometheus gets few or no metrics from
+            {{ if $labels.job }}any monitor
+            {{- else }}{{ $value }} replica{{ if gt $value 1.0 }}s{{ end }} in the namespace {{ $labels.namespace }}
+            {{- end }}
+          description: >-
+            This can be an outage, because blocked or restarting workers cannot answer.
+            {{- if not $labels.job }} To list the replicas, query `instance:precheck_silent`.{{ end }}

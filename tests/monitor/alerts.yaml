@@ -91,24 +91,64 @@ tests:
       - alertname: ReplicaNotReady
         eval_time: 10m
         exp_alerts:
-          - exp_labels: {severity: warning, namespace: shop, pod: a, instance: "a:8081"}
+          - exp_labels: {severity: warning, namespace: shop}
             exp_annotations:
-              summary: a is not ready
-              description: "This replica cannot use these dependencies: volume."
-  # One monitor does not answer.
+              summary: 1 replica is not ready in the namespace shop
+              description: "Replicas that are not ready cannot use these dependencies: volume."
+  # A dead database keeps two replicas from becoming ready. Both are replaced in turn, and then it recovers.
+  - interval: 1m
+    input_series:
+      - {series: 'up{namespace="shop",pod="a"}', values: 1x11 stale}
+      - {series: 'up{namespace="shop",pod="b"}', values: 1x13 stale}
+      - {series: 'up{namespace="shop",pod="c"}', values: _x13 1x20}
+      - {series: 'precheck_ready{namespace="shop",pod="a"}', values: 0x11 stale}
+      - {series: 'precheck_ready{namespace="shop",pod="b"}', values: 0x13 stale}
+      - {series: 'precheck_ready{namespace="shop",pod="c"}', values: _x13 0x12 1x5}
+      - {series: 'precheck_dependency_up{namespace="shop",pod="a",dependency="db"}', values: 0x11 stale}
+      - {series: 'precheck_dependency_up{namespace="shop",pod="b",dependency="db"}', values: 0x13 stale}
+    alert_rule_test:
+      - alertname: ReplicaNotReady
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: shop}
+            exp_annotations:
+              summary: 2 replicas are not ready in the namespace shop
+              description: "Replicas that are not ready cannot use these dependencies: db."
+      - {alertname: ReplicaNotReady, eval_time: 26m}
+    promql_expr_test:
+      # The alert has fired at each of the 64 evaluations in these 16 minutes.
+      - expr: count_over_time(ALERTS{alertname="ReplicaNotReady"}[1h])
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="ReplicaNotReady",alertstate="firing",namespace="shop",severity="warning"}', value: 64}
+  # Some replica is not ready for 21 minutes, but each one for only 9.
+  - interval: 1m
+    input_series:
+      - {series: 'up{namespace="shop",pod="a"}', values: 1x30}
+      - {series: 'up{namespace="shop",pod="b"}', values: _x6 1x24}
+      - {series: 'up{namespace="shop",pod="c"}', values: _x12 1x18}
+      - {series: 'precheck_ready{namespace="shop",pod="a"}', values: 0x8 1x21}
+      - {series: 'precheck_ready{namespace="shop",pod="b"}', values: _x6 0x8 1x15}
+      - {series: 'precheck_ready{namespace="shop",pod="c"}', values: _x12 0x8 1x9}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertname="ReplicaNotReady"}[1h])', eval_time: 30m}
+  # Two of three monitors do not answer.
   - interval: 1m
     input_series:
       - {series: 'up{job="precheck",namespace="shop",pod="a",instance="a:8081"}', values: 1x2 0x20}
       - {series: 'up{job="precheck",namespace="shop",pod="b",instance="b:8081"}', values: 1x20}
+      - {series: 'up{job="precheck",namespace="shop",pod="c",instance="c:8081"}', values: 1x2 0x20}
     alert_rule_test:
       - {alertname: MonitorNotScraped, eval_time: 7m}
       - alertname: MonitorNotScraped
         eval_time: 8m
         exp_alerts:
-          - exp_labels: {severity: warning, job: precheck, namespace: shop, pod: a, instance: "a:8081"}
+          - exp_labels: {severity: warning, namespace: shop}
             exp_annotations:
-              summary: Prometheus gets few or no metrics from a
-              description: This can be an outage, because blocked or restarting workers cannot answer.
+              summary: Prometheus gets few or no metrics from 2 replicas in the namespace shop
+              description: >-
+                This can be an outage, because blocked or restarting workers cannot answer. To list the replicas,
+                query `instance:precheck_silent`.
   # Prometheus does not even know of a monitor.
   - interval: 1m
     input_series:
