@@ -47,12 +47,15 @@ class User:
         return self.precheck("why", *words)
 
     def precheck(self, *words: str) -> Finished:
-        env = {
+        return run(*words, command=self.cluster.inside(*CLI), env=self.variables)
+
+    @property
+    def variables(self) -> dict[str, str]:
+        return {
             "PATH": f"{BIN}:/usr/bin:/bin",
             "KUBECONFIG": str(self.config),
             "KUBECACHEDIR": f"{STATE}/kubectl",
         }
-        return run(*words, command=self.cluster.inside(*CLI), env=env)
 
 
 def why(namespace: Namespace, *words: str, status: int = 1) -> Object:

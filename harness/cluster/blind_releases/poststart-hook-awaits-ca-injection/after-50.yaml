@@ -1,0 +1,4 @@
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: trusted-ca}
+data: {ca.crt: example-ca-bundle}
