@@ -1,5 +1,5 @@
 name: service-precheck
-description: Wait until services are ready, or lint Kubernetes manifests.
+description: Wait until services are ready, follow a release, or lint Kubernetes manifests.
 branding:
   icon: check-circle
   color: green
@@ -8,12 +8,13 @@ inputs:
   targets:
     description: The targets to wait for, one per line, such as auto.
   timeout:
-    description: Fail if the targets are not ready after this time.
-    default: 5m
+    description: Fail after this time. The default is 5m for targets, and 10m for rollout.
+  rollout:
+    description: The arguments of precheck rollout, such as -f app.yaml. Spaces separate them.
   lint:
     description: The files and folders with plain YAML to lint, one per line.
   namespace:
-    description: For lint, the namespace of objects that do not name one.
+    description: For lint and rollout, the namespace of objects that do not name one.
   chart:
     description: For lint, the folder of the rendered Helm chart, so that findings point to its files.
   strict:
@@ -32,10 +33,10 @@ runs:
   using: composite
   steps:
     - name: Check the inputs
-      if: inputs.targets == '' && inputs.lint == ''
+      if: inputs.targets == '' && inputs.lint == '' && inputs.rollout == ''
       shell: bash
       run: |
-        echo "::error::service-precheck has nothing to do; set the input targets or lint"
+        echo "::error::service-precheck has nothing to do; set the input targets, rollout or lint"
         exit 2
 
     - id: python
@@ -82,6 +83,29 @@ runs:
         echo "::add-matcher::$GITHUB_ACTION_PATH/.github/lint-matcher.json"
         trap 'echo "::remove-matcher owner=precheck-lint::"' EXIT
         "${lint[@]}"
+
+    - name: Follow the release
+      if: inputs.rollout != ''
+      shell: bash
+      env:
+        PYTHON: ${{ steps.python.outputs.python-path }}
+        ARGUMENTS: ${{ inputs.rollout }}
+        NAMESPACE: ${{ inputs.namespace }}
+        TIMEOUT: ${{ inputs.timeout }}
+      run: |
+        export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
+        rollout=("$RUNNER_TEMP/service-precheck/bin/python" -I -m service_precheck rollout)
+        [ -z "$NAMESPACE" ] || rollout+=("--namespace=$NAMESPACE")
+        [ -z "$TIMEOUT" ] || rollout+=("--timeout=$TIMEOUT")
+        read -ra words <<<"${ARGUMENTS//$'\n'/ }"
+        answer="$RUNNER_TEMP/rollout.txt" status=0
+        "${rollout[@]}" "${words[@]}" --output=text | tee "$answer" || status=$?
+        if [ "$status" = 1 ]; then
+          echo "::error title=The release is not up::$(sed -n '1{s/%/%25/g;p;}' "$answer")"
+          # The answer quotes logs. In an indented block, they cannot become Markdown.
+          { printf '### The release is not up\n\n'; sed 's/^/    /' "$answer"; } >>"$GITHUB_STEP_SUMMARY"
+        fi
+        exit "$status"
 
     - name: Wait
       if: inputs.targets != ''

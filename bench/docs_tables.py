@@ -379,6 +379,32 @@ def new_node(samples: Samples) -> str:
     return table(("seconds until the application runs", "median", "range"), lines)
 
 
+def rollout(samples: Samples) -> str:
+    """Return the times and the errors of both commands, and a sentence about our costs."""
+    stop = samples.row("rollout/stop")
+    programs = list(stop.samples)
+    times = best_in_bold(f"{stop.figure(name):.0f}" for name in programs)
+    lines = [("time until a broken release stops (s)", *times)]
+    labels = {
+        "late": "of {} broken releases, those that take more than 150 s",
+        "unnamed": "of {} broken releases, those without the right cause",
+        "healthy": "of {} healthy releases, those that fail",
+        "blind": "of {} further healthy releases, those that fail",
+    }
+    for key, label in labels.items():
+        own = samples.row(f"rollout/{key}").samples
+        totals = best_in_bold(f"{sum(own[name]):.0f}" for name in programs)
+        lines.append((label.format(len(own[programs[0]])), *totals))
+    lag, requests, cpu = (
+        samples.row(f"rollout/{key}").figure(programs[0]) for key in ("lag", "requests", "cpu")
+    )
+    return (
+        f"{table(('', *(f'`{name}`' for name in programs)), lines)}\n"
+        f"If all pods have readiness probes, success comes {lag:.1f} s after kubectl's. "
+        f"A minute without changes costs {requests:.0f} requests, and {cpu:.1f} s of CPU time.\n"
+    )
+
+
 def large_cluster(samples: Samples) -> str:
     """Return the memory and the CPU time of each command, and their ratios to those of kubectl."""
     lines = []
@@ -434,6 +460,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "new_node": new_node,
     "rotation": rotation,
     "large": large_cluster,
+    "rollout": rollout,
 }
 
 

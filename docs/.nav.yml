@@ -12,6 +12,7 @@ nav:
       - Docker Compose: guides/compose.md
       - Your own image: guides/own-image.md
       - CI: guides/ci.md
+      - Follow a release: guides/rollout.md
       - pytest: guides/pytest.md
   - How-to guides:
       - Find dependencies automatically: guides/auto.md

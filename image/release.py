@@ -146,7 +146,8 @@ def dry_run() -> None:
     """Publish to a local registry, and verify the signatures. Raise Failed if a step fails."""
     check()
     version = _version()
-    cosign = Archive(native_architecture(), update=False).need("cosign").folder / "usr/bin/cosign"
+    # Like the release workflow, Debian 13 has version 2 of cosign.
+    cosign = Archive(native_architecture(), suite="trixie").need("cosign").folder / "usr/bin/cosign"
     os.environ["COSIGN_PASSWORD"] = ""
     with _registry() as address, tempfile.TemporaryDirectory() as folder:
         image, key = f"{address}/service-precheck", f"{folder}/cosign"

@@ -5,6 +5,7 @@ import sys
 import pytest
 
 from harness.http_servers import ScriptedHTTP, respond
+from harness.process import CLI
 from harness.recording import Recording, play
 from harness.sockets import Server, answer, hang
 from harness.tls import TLS, Authority
@@ -102,6 +103,14 @@ def test_brokers(name: str, authority: Authority) -> None:
     """A login with a password needs neither asyncio nor cryptography."""
     with play(Recording.named(name), authority) as target:
         assert loaded(target) & HEAVY_MODULES <= {"hashlib"}
+
+
+@pytest.mark.parametrize("subcommand", ["graph", "lint", "rollout", "why"])
+def test_the_help_of_a_command_about_stacks(subcommand):
+    """The help and the completion do not wait for the model of a stack."""
+    modules = loaded(subcommand, "--help", command=CLI)
+    assert f"service_precheck.cli.{subcommand}" in modules
+    assert not [name for name in modules if name.startswith("service_precheck.stack")]
 
 
 def test_the_package_loads_its_names_on_first_use() -> None:

@@ -10,6 +10,7 @@ import re
 import time
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
@@ -19,6 +20,8 @@ import yaml
 
 from harness.cluster.asking import SWAPS, User
 from harness.cluster.helpers import Cluster, Namespace, Object
+from harness.cluster.policy import installed
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.stack.why.reading.requests import KINDS
 from tests.cluster.progress import gate_has_reported, stages
 from tests.cluster.recorder import IS_RECORDING, record
@@ -158,13 +161,19 @@ def stacks(cluster: Cluster, viewer: User) -> Iterator[dict[str, Running]]:
     ]
     # A back-off and a slow start last only for a while, so they come first.
     every.sort(key=lambda trial: (not trial.is_held, trial.stack.line("verdict") != "starting"))
+    policies = ExitStack()
     try:
+        for trial in every:
+            if WAIT_FOR in json.dumps(trial.objects()):
+                trial.namespace.create()
+                policies.enter_context(installed(trial.namespace))
         for trial in every:
             objects = {"apiVersion": "v1", "kind": "List", "items": trial.objects()}
             cluster.kubectl("apply", "-f", "-", stdin=json.dumps(objects))
         ask_each_once(every, viewer)
         yield {str(trial.stack): trial for trial in every}
     finally:
+        policies.close()
         names = [name for trial in every for name in (trial.namespace.name, trial.elsewhere)]
         cluster.kubectl(
             "delete", "namespace", *names, "--ignore-not-found", "--wait=false", check=False
@@ -211,7 +220,7 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
     }
     assert requests == {
         ("get", "pods"),
-        *(("list", kind) for kind in (*",".join(KINDS).split(","), "events", "ingresses")),
+        *(("list", kind) for kind in (*KINDS, "events", "ingresses")),
         ("list", "configmaps"),
         ("list", "cronjobs"),
         ("list", "replicasets"),

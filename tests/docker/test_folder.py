@@ -67,7 +67,7 @@ def check(engine: Engine, image: str, target: str, *options: str) -> Result:
 
 
 def test_the_bases_differ(engine: Engine) -> None:
-    """The bases have an older and a newer glibc than ours. The older one keeps its own Python."""
+    """One base has an older glibc than ours, and keeps its own Python. One has the newest."""
 
     def glibc(image: str, folder: str) -> int:
         linker = f"--entrypoint={folder}/ld-linux-x86-64.so.2"
@@ -75,7 +75,7 @@ def test_the_bases_differ(engine: Engine) -> None:
         return int(re.findall(r"version 2\.(\d+)", text)[0])
 
     ours = glibc("in-scratch", "/precheck/lib")
-    assert glibc("in-older", "/lib64") < ours < glibc("in-newer", "/lib64")
+    assert glibc("in-older", "/lib64") < ours <= glibc("in-newer", "/lib64")
     options = ("--rm", "--network=shop", "-ePATH=/precheck/bin:/usr/bin")
     assert "Python 3.11" in engine.docker("run", *options, "in-older", "python3", "-V")
 

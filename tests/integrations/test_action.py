@@ -1,6 +1,7 @@
 """The GitHub Action: actionlint accepts it, and its steps work."""
 
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -17,6 +18,7 @@ from harness.http_servers import ScriptedHTTP, respond
 from harness.process import need, need_cached
 from harness.sockets import Server, hang
 from service_precheck.core.project import REPOSITORY
+from tests.stack.kubectl import install_kubectl
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -86,6 +88,21 @@ def test_lint(runner: Runner, tmp_path: Path) -> None:
     assert found[pattern["file"]] == "deploy/manifests.yaml"
     assert int(found[pattern["line"]]) > 0
     assert [found[pattern["code"]]] == [result["ruleId"] for result in run["results"]]
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(("stack", "status"), [("all-is-up", 0), ("command-not-found", 1)])
+def test_rollout(runner, tmp_path, stack, status):
+    """For a broken release, the headline is an annotation, and the chain is in the summary."""
+    install_kubectl(tmp_path, stack)
+    summary = tmp_path / "summary.md"
+    summary.touch()
+    env = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "GITHUB_STEP_SUMMARY": str(summary)}
+    inputs = {"rollout": "deployment/orders\ndeployment/shop\n", "timeout": "1s"}
+    found, log = runner.run(inputs, tmp_path, env)
+    assert found == status, log
+    assert len(re.findall(r"(?m)^::error title=.*::.*orders cannot run", log)) == status
+    assert ("\n      shop " in summary.read_text()) == bool(status)
 
 
 @pytest.mark.system

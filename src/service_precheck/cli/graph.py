@@ -1,23 +1,25 @@
 """`precheck graph`: show the dependencies of the workloads, and their start order."""
 
+# The help and the completion need only the options, and must not wait for the model of a stack.
+# ruff: noqa: PLC0415
+
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from service_precheck.core.errors import invalid
 from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
-from service_precheck.stack.graph import drawing, show
-from service_precheck.stack.graph.graph import Graph
-from service_precheck.stack.graph.namespace import with_likely_namespace
-from service_precheck.stack.inputs.schema_errors import wrong_fields
-from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import ValueKind, choice
 
 from .printing import print_error, print_result
-from .stacks import INPUT_OPTIONS, MAX_PLACES, read_inputs
+from .stack_options import INPUT_OPTIONS
 from .syntax import Syntax
 
-FORMATS = {"text": show.text, "json": show.as_json, "mermaid": drawing.mermaid, "dot": drawing.dot}
+if TYPE_CHECKING:
+    from service_precheck.stack.model.objects.stack import Stack
+
+FORMATS = ("text", "json", "mermaid", "dot")
 _FORMAT = choice(*FORMATS)
 
 
@@ -47,9 +49,12 @@ SYNTAX = Syntax("graph", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the graph, and return the exit status."""
     parsed = SYNTAX.read(arguments)
+    from service_precheck.stack.graph import drawing, show
+    from service_precheck.stack.graph.graph import Graph
+
+    from .stacks import read_inputs
+
     inputs = read_inputs(SYNTAX.program, parsed)
-    for note in inputs.size_notes():
-        print_error(f"{SYNTAX.program}: {escaped(note)}\n")
     stacks = inputs.stacks
     _warn_about_fields(stacks)
     status = ExitStatus.INVALID_INPUT if inputs.broken else 0
@@ -62,12 +67,22 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         raise invalid("there are no workloads", "check the path or namespace")
     for stack in stacks:
         _note_missing_templates(stack)
-    lines = FORMATS[parsed.options["output"]](graphs)
+    forms = {
+        "text": show.text,
+        "json": show.as_json,
+        "mermaid": drawing.mermaid,
+        "dot": drawing.dot,
+    }
+    lines = forms[parsed.options["output"]](graphs)
     return print_result("\n".join(lines) + "\n", status)
 
 
 def _warn_about_fields(stacks: list[Stack]) -> None:
     """Report a few fields of the wrong type, besides those in broken files."""
+    from service_precheck.stack.inputs.schema_errors import wrong_fields
+
+    from .stacks import MAX_PLACES
+
     warnings = (
         f"{field.owner.place}: warning: {field.owner}: {field.problem}; {field.remedy}"
         for stack in stacks
@@ -89,6 +104,8 @@ def _note_missing_templates(stack: Stack) -> None:
 
 
 def _in_likely_namespace(stack: Stack) -> Stack:
+    from service_precheck.stack.graph.namespace import with_likely_namespace
+
     moved, namespace = with_likely_namespace(stack)
     if namespace:
         note = f"assumed -n {namespace}, because the addresses name this namespace"

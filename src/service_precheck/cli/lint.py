@@ -1,27 +1,28 @@
 """`precheck lint`: find problems with waiting in manifests."""
 
+# The help and the completion need only the options, and must not wait for the model of a stack.
+# ruff: noqa: PLC0415
+
 import os
 from collections.abc import Mapping
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.core.project import VERSION
 from service_precheck.core.text import escaped
-from service_precheck.stack.inputs.helm import Chart
-from service_precheck.stack.lint.findings import Level
-from service_precheck.stack.lint.output import show
-from service_precheck.stack.lint.output.report import MAX_LINE_LENGTH, LintReport
-from service_precheck.stack.lint.output.sarif import sarif
-from service_precheck.stack.lint.output.skipped import skip_notes
 from service_precheck.targets.masking import mask
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import FLAG, PATH, choice
 
 from .printing import print_error, print_result
-from .stacks import INPUT_OPTIONS, read_inputs
+from .stack_options import INPUT_OPTIONS, reads_cluster
 from .syntax import Syntax
 
-FORMATS = {"text": show.text, "json": show.as_json, "sarif": sarif}
+if TYPE_CHECKING:
+    from service_precheck.stack.lint.output.report import LintReport
+
+FORMATS = ("text", "json", "sarif")
 OPTIONS = (
     Option("output", choice(*FORMATS), "the format of the results", "text"),
     Option("sarif-file", PATH, "also write the results to this file, as SARIF"),
@@ -48,18 +49,25 @@ MORE_KINDS = (
     "networkpolicies.networking.k8s.io",
     "scaledobjects.keda.sh",
 )
-_CLUSTER_OPTIONS = ("cluster", "all-namespaces", "context", "kubeconfig")
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the problems in the manifests, and return the exit status."""
     parsed = SYNTAX.read(arguments)
+    from service_precheck.stack.inputs.helm import Chart
+    from service_precheck.stack.lint.output import show
+    from service_precheck.stack.lint.output.report import MAX_LINE_LENGTH, LintReport
+    from service_precheck.stack.lint.output.sarif import sarif
+    from service_precheck.stack.lint.output.skipped import skip_notes
+
+    from .stacks import read_inputs
+
     sarif_file = parsed.options["sarif-file"]
     if sarif_file:
         # If this run fails, CI must not upload a report that the repository has supplied.
         _write(sarif_file, "")
     needs_sarif = sarif_file or parsed.options["output"] == "sarif"
-    if needs_sarif and any(parsed.options[name] for name in _CLUSTER_OPTIONS):
+    if needs_sarif and reads_cluster(parsed):
         problem = "SARIF needs a file for each finding, but the objects of a cluster have none"
         raise invalid(problem, "use --output json instead, or check the manifests")
     chart = Chart.read(parsed.options["chart"]) if parsed.options["chart"] else None
@@ -67,13 +75,16 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     report = LintReport.of(inputs, VERSION)
     if sarif_file:
         _write(sarif_file, "".join(sarif(report)))
-    for note in (*inputs.size_notes(), *skip_notes(inputs.stacks)):
+    for note in skip_notes(inputs.stacks):
         print_error(f"{SYNTAX.program}: {escaped(note, MAX_LINE_LENGTH)}\n")
-    lines = FORMATS[parsed.options["output"]](report)
+    forms = {"text": show.text, "json": show.as_json, "sarif": sarif}
+    lines = forms[parsed.options["output"]](report)
     return print_result("\n".join(lines) + "\n", _status(report, strict=parsed.options["strict"]))
 
 
 def _status(report: LintReport, *, strict: bool) -> int:
+    from service_precheck.stack.lint.findings import Level
+
     if report.inputs.broken:
         return UsageError.exit_status
     if strict and report.count(Level.WARNING):

@@ -15,8 +15,8 @@ from service_precheck.report.output import STDERR
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import DURATION, FLAG, PATH, choice
 
-from .cluster_options import CLUSTER_OPTIONS, LABELS, NAMESPACE
 from .printing import print_error
+from .stack_options import CLUSTER_OPTIONS, LABELS, NAMESPACE
 from .syntax import Syntax
 
 if TYPE_CHECKING:

@@ -1,4 +1,4 @@
-"""The input that `lint` and `graph` share: its options, and the notes about it."""
+"""The input that `lint` and `graph` share, and the notes about it."""
 
 import gc
 import os
@@ -17,22 +17,10 @@ from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.advice.foreign_syntax import Operand
 from service_precheck.targets.masking import mask
-from service_precheck.targets.option import Option
-from service_precheck.targets.values import FLAG, PATH, TEXT
 
 from .printing import print_error
+from .stack_options import reads_cluster
 
-_CLUSTER_OPTIONS = (
-    Option("cluster", FLAG, "read a namespace of a cluster instead of files", False),
-    Option("all-namespaces", FLAG, "read all namespaces of a cluster", False),
-    Option("context", TEXT, "read the cluster of this kubectl context"),
-    Option("kubeconfig", PATH, "read the cluster of this kubeconfig file"),
-)
-INPUT_OPTIONS = (
-    Option("filename", PATH, "a further PATH, as in kubectl", many=True),
-    Option("namespace", TEXT, "the namespace to read, or that of objects that do not name one"),
-    *_CLUSTER_OPTIONS,
-)
 MAX_PLACES = 3
 _NOTES = {
     SkipReason.CHART: "skipped {n} chart{s}; run `helm template DIR | {program} -` for",
@@ -46,6 +34,9 @@ _NOTES = {
     SkipReason.LINK: "skipped {n} symbolic link{s}; to read one, name it as a path",
     SkipReason.ENCRYPTED: "skipped the values of {n} encrypted Secret{s}",
     SkipReason.COMPOSE: "skipped {n} Compose file{s}",
+    SkipReason.LARGE: (
+        "skipped {n} large file{s} without an early Kubernetes object; to read one, name it"
+    ),
 }
 
 
@@ -59,7 +50,7 @@ def read_inputs(
     # Nearly all objects live until the end, so frequent collections would only cost time.
     gc.set_threshold(100_000)
     parsed.operands += [Operand(path, "--filename") for path in parsed.options["filename"]]
-    if any(parsed.options[option.name] for option in _CLUSTER_OPTIONS):
+    if reads_cluster(parsed):
         inputs = _from_cluster(program, parsed, more_kinds)
     else:
         inputs = _from_files(program, parsed, chart)

@@ -11,7 +11,7 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import FLAG, choice
 
-from .cluster_options import CLUSTER_OPTIONS, LABELS, NAMESPACE
+from .stack_options import CLUSTER_OPTIONS, LABELS, NAMESPACE
 from .syntax import Syntax
 
 OPTIONS = (

@@ -97,7 +97,8 @@ def test_a_large_unrelated_file(subcommand: str) -> None:
     finally:
         tracemalloc.stop()
     assert done.status == 0
-    assert "skipped data.json: its first 4 MiB contain no Kubernetes object" in done.stderr
+    assert "skipped 1 large file" in done.stderr
+    assert "data.json" in done.stderr
     assert peak < size / 2
 
 

@@ -52,7 +52,6 @@ class ManifestFiles:
 
     `namespace` is for objects that do not name one. `program` is our command, for advice.
     An object from a template of the `chart` has that file as its source.
-    `too_large` has the files below a folder in which the search for a manifest gave up.
     """
 
     def __init__(self, namespace: str, program: str, chart: Chart | None) -> None:
@@ -63,7 +62,6 @@ class ManifestFiles:
         self.documents: dict[Path, list[Document]] = {}
         self.broken: set[BrokenFile] = set()
         self.skipped: set[SkippedInput] = set()
-        self.too_large: set[str] = set()
 
     def add(self, given: str) -> None:
         """Read a path that the user has named. `-` is standard input. Raises UsageError."""
@@ -129,7 +127,7 @@ class ManifestFiles:
                 stream.seek(0)
                 self._parse(file, _read_whole(stream))
             else:
-                self.too_large.add(str(file))
+                self._skip(SkipReason.LARGE, file)
 
     def _add_unreadable(self, error: OSError) -> None:
         problem = f"cannot read the file: {error.strerror}"

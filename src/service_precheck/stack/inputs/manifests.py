@@ -13,7 +13,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.producer import unread_gitops_objects
 
 from .environments import Environment, environments
-from .files import MAX_SEARCHED_BYTES, STDIN, ManifestFiles, name_of
+from .files import STDIN, ManifestFiles, name_of
 from .helm import Chart
 from .schema_errors import wrong_fields
 from .skipped_inputs import BrokenFile, SkippedInput, SkipReason
@@ -26,13 +26,6 @@ class Inputs:
     stacks: list[Stack]
     broken: Sequence[BrokenFile] = ()
     unseen: Mapping[SkipReason, list[str]] = field(default_factory=dict)
-    too_large: Sequence[str] = ()
-
-    def size_notes(self) -> Iterator[str]:
-        """Yield a note for each file that is too large to search for manifests."""
-        reason = f"its first {MAX_SEARCHED_BYTES >> 20} MiB contain no Kubernetes object"
-        for file in self.too_large:
-            yield f"skipped {file}: {reason}; to read all of it, name it as a path"
 
 
 def read_stacks(
@@ -61,7 +54,7 @@ def read_stacks(
         if places := sorted(item.place for item in skipped if item.kind is kind):
             unseen[kind] = places
     running = [stack for stack in stacks if stack.workloads or stack.releases or stack.services]
-    return Inputs(running or stacks, sorted(files.broken), unseen, sorted(files.too_large))
+    return Inputs(running or stacks, sorted(files.broken), unseen)
 
 
 def read_objects(paths: Sequence[str], namespace: str, program: str) -> list[Object]:
@@ -91,7 +84,8 @@ def _stack(environment: Environment, files: ManifestFiles) -> Stack:
     appliers = [
         item for item in unread_gitops_objects(Stack(objects)) if item.kind != "HelmRelease"
     ]
-    hiding = {item.kind for item in files.skipped} - {SkipReason.COMPOSE, SkipReason.ENCRYPTED}
+    harmless = {SkipReason.COMPOSE, SkipReason.ENCRYPTED, SkipReason.LARGE}
+    hiding = {item.kind for item in files.skipped} - harmless
     is_partial = environment.is_partial or bool(files.broken or hiding or appliers)
     return Stack(with_expected(objects), name_of(environment.top), has_unseen_parts=is_partial)
 

@@ -46,6 +46,7 @@ class SkipReason(Enum):
     LINK = auto()
     ENCRYPTED = auto()
     COMPOSE = auto()
+    LARGE = auto()
 
 
 @dataclass(frozen=True)

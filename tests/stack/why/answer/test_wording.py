@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.cli.why import FORMATS
+from service_precheck.stack.why.answer import show
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.releases import apply, chain
 from tests.stack.why.situations import broken_alternatives, stuck_rollout
@@ -48,7 +48,9 @@ def renewed(example: re.Match[str]) -> str:
     stack, arguments = example["stack"], example["arguments"].strip()
     snapshot = SITUATIONS[stack]() if stack in SITUATIONS else Snapshot.of(stack)
     question, _, output = arguments.partition(" -o ")
-    lines = FORMATS[output or "text"](snapshot.answer(question))
+    lines = {"": show.text, "json": show.as_json, "mermaid": show.mermaid}[output](
+        snapshot.answer(question)
+    )
     command = f"$ kubectl precheck why {arguments}".strip()
     text = "\n".join((example["marker"], "```console", command, *lines, "```"))
     if without_noise(text) == without_noise(example[0]):

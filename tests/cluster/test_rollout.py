@@ -1,0 +1,88 @@
+"""`precheck rollout` follows real releases. The benchmark has many more."""
+
+import json
+import os
+import subprocess
+
+import pytest
+
+from harness.cluster.asking import User
+from harness.cluster.helpers import ROOT, new
+from harness.cluster.releases import BROKEN, HEALTHY
+from harness.cluster.workloads import job, server, workload
+from harness.guides import blocks, guide
+from harness.process import CLI, run
+from tools.cluster.settings import kubeconfig
+
+pytestmark = pytest.mark.timeout(600)
+RELEASES = {release.name: release for release in (*BROKEN, *HEALTHY)}
+
+
+def follow(namespace, objects, tmp_path, *options):
+    """Apply some objects, and follow their file as a user with the role `view`."""
+    user = User.viewer(namespace, everywhere=False)
+    manifests = tmp_path / "release.json"
+    manifests.write_text(json.dumps(new("List", "all", items=namespace.apply(*objects))))
+    words = ("rollout", "-f", str(manifests), "--output=json", *options)
+    done = run(*words, command=namespace.cluster.inside(*CLI), env=user.variables, timeout=500)
+    return done.status, json.loads(done.stdout)
+
+
+@pytest.mark.smoke
+def test_a_healthy_release(namespace, tmp_path):
+    """Each kind comes up, although Kubernetes deletes the Job as soon as it succeeds."""
+    others = [workload(kind, kind.lower(), server()) for kind in ("StatefulSet", "DaemonSet")]
+    objects = [*RELEASES["job-is-deleted-at-once"].objects, *others]
+    status, result = follow(namespace, objects, tmp_path)
+    assert (status, result["result"], len(result["workloads"])) == (0, "up", 4)
+
+
+@pytest.mark.parametrize("name", ["migration-failed", "secret-missing", "upgrade-crashes"])
+def test_a_broken_release(namespace, tmp_path, name):
+    """The command stops before its timeout, and names the cause."""
+    release = RELEASES[name]
+    if release.before:
+        namespace.apply(*release.before)
+        namespace.wait_ready()
+    status, result = follow(namespace, release.objects, tmp_path, "--grace=10s")
+    assert (status, result["result"]) == (1, "lasting-cause")
+    assert {cause["kind"] for cause in result["why"]["causes"]} == release.kinds
+
+
+def test_a_failed_job_that_is_deleted_at_once(namespace, tmp_path):
+    """Its absence does not count as a success."""
+    failing = job("migrate", "exit 1")
+    failing["spec"]["ttlSecondsAfterFinished"] = 0
+    status, result = follow(namespace, [failing], tmp_path)
+    assert (status, [cause["kind"] for cause in result["why"]["causes"]]) == (1, ["job"])
+
+
+def test_the_progress_deadline(namespace, tmp_path):
+    """It ends the wait for a readiness probe."""
+    slow = workload("Deployment", "shop", progressDeadlineSeconds=15)
+    assert follow(namespace, [slow], tmp_path)[1]["result"] == "progress-deadline"
+
+
+def test_the_rollback_in_the_guide(namespace, tmp_path):
+    """After a broken upgrade, the script fails, and the first version is back."""
+    (script,) = (block for block in blocks(guide("rollout"), "sh") if "helm rollback" in block)
+    template = tmp_path / "chart/templates/shop.yaml"
+    template.parent.mkdir(parents=True)
+    (tmp_path / "chart/Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 1.0.0}")
+    config = json.loads(kubeconfig("admin").read_text())
+    config["contexts"][0]["context"]["namespace"] = namespace.name
+    (tmp_path / "config").write_text(json.dumps(config))
+    env = User(namespace.cluster, tmp_path / "config").variables | {"HOME": str(tmp_path)}
+    env["PATH"] = f"{ROOT}/.venv/bin{os.pathsep}{env['PATH']}"
+
+    def deploy(container, commands):
+        template.write_text(json.dumps(workload("Deployment", "shop", container)))
+        words = namespace.cluster.inside("sh", "-c", commands)
+        return subprocess.run(words, cwd=tmp_path, env=env, capture_output=True, text=True)
+
+    assert deploy(server(), "helm install shop ./chart").returncode == 0
+    assert deploy(server("echo second"), script).returncode == 0
+    done = deploy(server(command=["absent"]), script)
+    assert done.returncode == 1
+    assert "cannot run" in done.stdout
+    assert "echo second" in json.dumps(namespace.get("deployment", "shop")["spec"])

@@ -1,0 +1,118 @@
+"""Run `precheck rollout` on a snapshot, with a simulated clock."""
+
+import json
+from collections.abc import Callable
+from contextlib import nullcontext
+from dataclasses import dataclass
+from pathlib import Path
+
+import jsonschema
+import pytest
+
+from harness.process import call
+from service_precheck.stack.inputs import api
+from service_precheck.stack.rollout.changes import Changes
+from service_precheck.stack.rollout.release import KINDS
+from service_precheck.system import clock
+from tests.stack.snapshot import Json, Replay, Snapshot
+from tests.stack.why.situations import ago
+
+SCHEMA = json.loads((Path(__file__).parents[3] / "docs/schemas/rollout-v1.json").read_text())
+# It gets the seconds since the start before each look, and may change the snapshot.
+Script = Callable[[float], object]
+
+
+@dataclass
+class Run:
+    status: int
+    stdout: str
+    log: str
+
+    @property
+    def document(self) -> Json:
+        document = json.loads(self.stdout)
+        jsonschema.validate(document, SCHEMA)
+        return document
+
+    @property
+    def result(self) -> str:
+        return self.document["result"]
+
+    @property
+    def seconds(self) -> float:
+        return self.document["seconds"]
+
+    @property
+    def kinds(self) -> list[str]:
+        return sorted(cause["kind"] for cause in self.document["why"]["causes"])
+
+
+def rollout(snapshot: Snapshot, *words: str, script: Script = lambda _: None) -> Run:
+    """Run the command. Without words that choose workloads, it follows all of them."""
+    began = snapshot.now
+
+    class Cluster(Replay):
+        def forget_kinds(self) -> None:
+            script(snapshot.now - began)
+
+    def sleep(seconds: float) -> None:
+        snapshot.now += max(seconds, 0.001)
+
+    if all(word.startswith("--") for word in words):
+        words = (*names_in(snapshot), *words)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(api, "running_proxy", lambda _: nullcontext())
+        patch.setattr(api, "Api", lambda *_: Cluster(snapshot))
+        patch.setattr(Changes, "start", lambda *_: None)
+        patch.setattr(clock, "monotonic", lambda: snapshot.now)
+        patch.setattr(clock, "sleep", sleep)
+        patch.setattr("time.process_time", lambda: 0)
+        done = call("rollout", "--output=json", *words)
+    return Run(done.status, done.stdout, done.stderr)
+
+
+def names_in(snapshot: Snapshot) -> list[str]:
+    return [
+        f"{item['metadata']['namespace']}/{item['kind']}/{item['metadata']['name']}"
+        for item in snapshot.objects
+        if item["kind"].lower() in KINDS
+    ]
+
+
+def retrying(snapshot: Snapshot) -> Script:
+    """Return a script in which each failed attempt has just failed again."""
+
+    def script(_elapsed: float) -> None:
+        now = ago(snapshot, 0)
+        for item in snapshot.objects:
+            if item["kind"] == "Event":
+                item["lastTimestamp"] = now
+            for status in statuses(item):
+                for state in (status["state"], status["lastState"]):
+                    if "terminated" in state and status["restartCount"]:
+                        state["terminated"] |= {"startedAt": now, "finishedAt": now}
+                if "running" in status["state"] and status["restartCount"]:
+                    status["state"]["running"]["startedAt"] = now
+
+    return script
+
+
+def statuses(item: Json) -> list[Json]:
+    status = item.get("status", {})
+    return [*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())]
+
+
+def replace_workload(snapshot: Snapshot, name: str, source: Snapshot, original: str) -> None:
+    """Give the snapshot a copy of another one's Deployment and pod, in place of its own."""
+    snapshot.objects[:] = [item for item in snapshot.objects if not _belongs_to(item, name)]
+    for item in source.objects:
+        if _belongs_to(item, original):
+            copy = json.loads(json.dumps(item).replace(f'"{original}', f'"{name}'))
+            for status in statuses(copy):
+                if "running" in status["state"]:
+                    status["state"]["running"]["startedAt"] = ago(snapshot, 20)
+            snapshot.objects.append(copy)
+
+
+def _belongs_to(item: Json, name: str) -> bool:
+    return item["kind"] in ("Deployment", "Pod") and item["metadata"]["name"].startswith(name)

@@ -1,0 +1,219 @@
+"""`rollout` stops only for a cause that has proved to last."""
+
+import re
+
+import pytest
+
+from tests.stack.broken import IN_CLUSTER
+from tests.stack.rollout.simulation import replace_workload, retrying, rollout, statuses
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.situations import ago, condition
+
+# The result, and the first and the last second at which it may come.
+ENDS = {
+    "up": ("up", 0, 15),
+    "at once": ("lasting-cause", 2, 5),
+    "grace": ("lasting-cause", 60, 115),
+    "twice the grace": ("lasting-cause", 120, 140),
+    "timeout": ("timeout", 150, 151),
+}
+TIMEOUT = "--timeout=150s"
+
+
+def with_pull_error(message):
+    snapshot = Snapshot.of("image-cannot-be-pulled")
+    for item in snapshot.objects:
+        if item["kind"] == "Event" and item["message"].startswith("Failed to pull"):
+            item["message"] = re.sub(r'(?s)": .*', f'": {message}', item["message"])
+    return snapshot
+
+
+def add_slow_workload(snapshot):
+    """Add a Deployment `slow`, which has no pods yet."""
+    metadata = {"name": "slow", "namespace": "shop"}
+    snapshot.objects.append({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("stack", IN_CLUSTER, ids=str)
+def test_every_stack(stack):
+    """Each cause has the outlook in its `expected.txt`."""
+    snapshot = Snapshot.of(str(stack))
+    run = rollout(snapshot, TIMEOUT, script=retrying(snapshot))
+    result, first, last = ENDS[stack.line("rollout")]
+    assert run.result == result
+    assert first <= run.seconds <= last
+    assert run.status == (result != "up")
+
+
+@pytest.mark.parametrize(
+    "stack",
+    [
+        "crash-with-last-words",
+        "service-account-missing",
+        "configmap-volume-missing",
+        "storage-class-missing",
+    ],
+)
+def test_only_a_new_attempt_proves_a_cause(stack):
+    """Somebody may have fixed it, and Kubernetes has not tried again yet."""
+    assert rollout(Snapshot.of(stack), TIMEOUT).result == "timeout"
+
+
+def test_a_cause_that_goes_away_in_time():
+    """The Secret appears just before the end of the grace period."""
+    snapshot, healthy = Snapshot.of("secret-missing"), Snapshot.of("all-is-up")
+
+    def script(elapsed):
+        for name in ("api", "web") if elapsed > 58 else ():
+            replace_workload(snapshot, name, healthy, "orders")
+
+    assert rollout(snapshot, script=script).result == "up"
+
+
+def test_the_option_for_the_grace_period():
+    """A missing Service stops the wait exactly after it."""
+    assert rollout(Snapshot.of("name-misspelt"), "--grace=25s").seconds == pytest.approx(25, abs=1)
+
+
+def test_the_grace_period_begins_after_the_other_starts():
+    """The slow workload may still create what the crashing one lacks."""
+    snapshot, healthy = Snapshot.of("crash-with-last-words"), Snapshot.of("all-is-up")
+    add_slow_workload(snapshot)
+
+    def script(elapsed):
+        retrying(snapshot)(elapsed)
+        if elapsed > 100:
+            replace_workload(snapshot, "slow", healthy, "orders")
+
+    run = rollout(snapshot, script=script)
+    assert run.result == "lasting-cause"
+    assert 140 < run.seconds < 180
+
+
+@pytest.mark.parametrize(
+    ("message", "result"),
+    [
+        ("registry.invalid/pricing:2: not found", "lasting-cause"),
+        ("pull access denied, repository does not exist", "lasting-cause"),
+        ("dial tcp: lookup registry.invalid: no such host", "lasting-cause"),
+        ("429 Too Many Requests - Server message: toomanyrequests", "timeout"),
+        ("failed to authorize: failed to fetch anonymous token: i/o timeout", "timeout"),
+    ],
+)
+def test_the_answer_of_a_registry(message, result):
+    """A refusal does not wait for other workloads. Any other failure may pass."""
+    snapshot = with_pull_error(message)
+    add_slow_workload(snapshot)
+    assert rollout(snapshot, TIMEOUT, script=retrying(snapshot)).result == result
+
+
+@pytest.mark.parametrize("reason", ["TriggeredScaleUp", "Nominated"])
+def test_an_announced_node(reason):
+    """The Cluster Autoscaler and Karpenter may need longer than twice the grace period."""
+    snapshot = Snapshot.of("no-node-has-the-cpu")
+    events = [item for item in snapshot.objects if item.get("reason") == "FailedScheduling"]
+    snapshot.objects.append(events[0] | {"reason": reason, "type": "Normal"})
+    assert rollout(snapshot, TIMEOUT).result == "timeout"
+
+
+def test_a_lagging_generation():
+    """The pods and their causes may be those of the release that this one repairs."""
+    snapshot = Snapshot.of("command-not-found")
+    snapshot.manifest("Deployment", "orders")["metadata"]["generation"] += 1
+    assert rollout(snapshot, TIMEOUT, script=retrying(snapshot)).result == "timeout"
+
+
+def test_a_pod_of_the_old_template():
+    """The repair has its own ReplicaSet, and the broken pod is only waiting for its end."""
+    snapshot = Snapshot.of("command-not-found")
+    progress = condition(snapshot.manifest("Deployment", "orders"), "Progressing")
+    progress["message"] = 'ReplicaSet "orders-repaired" is progressing.'
+    assert rollout(snapshot, TIMEOUT, script=retrying(snapshot)).result == "timeout"
+
+
+def test_a_hopeless_cause_outside_the_release():
+    """Another pipeline may be about to replace the failed Job."""
+    snapshot = Snapshot.of("migration-failed")
+    waiter = snapshot.manifest("Deployment", "shop")["metadata"]["name"]
+    run = rollout(snapshot, waiter, script=retrying(snapshot))
+    assert run.result == "lasting-cause"
+    assert run.seconds >= 60
+
+
+def test_a_hopeless_cause_seen_once():
+    """One look may mix the lists of two moments."""
+    snapshot, healthy = Snapshot.of("command-not-found"), Snapshot.of("all-is-up")
+
+    def script(elapsed):
+        for name in ("orders", "shop") if elapsed else ():
+            replace_workload(snapshot, name, healthy, "orders")
+
+    assert rollout(snapshot, script=script).result == "up"
+
+
+def test_a_host_that_a_running_application_complains_about():
+    """It may do without that host, and only be slow."""
+    snapshot = Snapshot.of("readiness-gets-404")
+    line = "dial tcp: lookup collector on 10.96.0.10:53: no such host"
+    snapshot.logs |= {key: line for key in snapshot.logs if key.startswith("shop/api")}
+    run = rollout(snapshot, "api", TIMEOUT)
+    assert run.kinds == ["missing"]
+    assert run.result == "timeout"
+
+
+@pytest.mark.parametrize(("age", "result"), [(-30, "progress-deadline"), (30, "timeout")])
+def test_the_progress_deadline(age, result):
+    """The condition of an earlier attempt stays, even after a fix."""
+    snapshot = Snapshot.of("readiness-gets-404")
+    expired = {"status": "False", "reason": "ProgressDeadlineExceeded"}
+    expired["lastUpdateTime"] = ago(snapshot, age)
+
+    def script(elapsed):
+        if elapsed >= -age:
+            condition(snapshot.manifest("Deployment", "api"), "Progressing").update(expired)
+
+    run = rollout(snapshot, TIMEOUT, script=script)
+    assert (run.status, run.result, run.kinds) == (1, result, ["probe"])
+
+
+@pytest.mark.parametrize(
+    ("has_probe", "last_run", "seconds"),
+    [(True, 0, 0), (False, 0, 15), (True, 30, 35), (True, 3000, 120)],
+)
+def test_how_long_a_container_must_run(has_probe, last_run, seconds):
+    """Without a readiness probe, or after a crash, being ready is not enough."""
+    snapshot = Snapshot.of("all-is-up")
+    pod = snapshot.manifest("Pod", "orders")
+    pod["spec"]["containers"][0]["readinessProbe"] = (
+        {"tcpSocket": {"port": 80}} if has_probe else None
+    )
+    status = statuses(pod)[-1]
+    status["state"]["running"]["startedAt"] = ago(snapshot, 0)
+    if last_run:
+        times = {"startedAt": ago(snapshot, last_run + 1), "finishedAt": ago(snapshot, 1)}
+        status |= {"restartCount": 1, "lastState": {"terminated": {"exitCode": 1, **times}}}
+    run = rollout(snapshot, "orders")
+    assert run.result == "up"
+    assert run.seconds == pytest.approx(seconds, abs=1)
+
+
+@pytest.mark.parametrize(("outage_ends", "status"), [(100, 1), (1000, 2)])
+def test_an_api_server_that_is_away(outage_ends, status):
+    """It does not end the wait. But if it is still away at the timeout, there is no verdict."""
+    snapshot = Snapshot.of("readiness-gets-404")
+
+    def script(elapsed):
+        snapshot.forbidden = {"pods"} if 0 < elapsed < outage_ends else set()
+
+    run = rollout(snapshot, TIMEOUT, script=script)
+    assert run.status == status
+    assert run.log.count("trying again: cannot list pods") >= 1
+
+
+def test_an_idle_minute():
+    """Without changes, the pauses grow with the number of requests in a look."""
+    snapshot = Snapshot.of("a-name-proved-nothing")
+    counts = {}
+    rollout(snapshot, script=lambda elapsed: counts.update({elapsed: len(snapshot.requests)}))
+    assert (counts[max(counts)] - counts[0]) / (max(counts) / 60) <= 45
