@@ -198,6 +198,8 @@ def control_groups() -> None:
 def api_is_ready() -> bool:
     """Return whether the API server reports that it is ready."""
     context = ssl.create_default_context(cafile=str(pki.PKI / "ca.crt"))
+    # Like those of older clusters, our certificates lack the identifiers of their keys.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     context.load_cert_chain(pki.PKI / "admin.crt", pki.PKI / "admin.key")
     try:
         with urllib.request.urlopen(f"{API}/readyz", context=context, timeout=2) as reply:
