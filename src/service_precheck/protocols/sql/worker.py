@@ -4,6 +4,7 @@ import asyncio
 import os
 import re
 import sys
+import tempfile
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote
@@ -88,8 +89,12 @@ def _configure_freetds(ca: str) -> None:
     """Make pymssql require TLS. With `ca`, it also checks the certificate."""
     if sys.platform != "linux" or not os.path.isdir("/proc/self/fd"):
         raise blocked(Cause.UNSUPPORTED, "checking a certificate with pymssql needs Linux's /proc")
-    # A container may have no writable folder.
-    file = os.memfd_create("freetds.conf")
+    # A container may have no writable folder. Conda's Python lacks files in memory.
+    if hasattr(os, "memfd_create"):
+        file = os.memfd_create("freetds.conf")
+    else:
+        file, path = tempfile.mkstemp()
+        os.unlink(path)
     os.pwrite(file, f"[global]\nencryption = require\nca file = {ca}\n".encode(), 0)
     os.environ["FREETDSCONF"] = f"/proc/self/fd/{file}"
 
