@@ -152,7 +152,7 @@ def _after_fork_in_child() -> None:
         for runner in tuple(running):
             runner.abandon_inherited()
     finally:
-        # With `--py-call-osafterfork`, uWSGI calls this hook, but not the one that takes the lock.
+        # A server that forks in C may call this hook, but not the one that takes the lock.
         with suppress(RuntimeError):
             LOCK.release()
 

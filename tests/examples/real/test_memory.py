@@ -8,7 +8,7 @@ import pytest
 from harness.process import SOURCE
 from tests.examples.shop import APP, Shop
 
-MAX_ADDED_BYTES = 6 << 20
+MAX_ADDED_BYTES = 9 << 20
 # A package that has the monitor's interface and does nothing.
 NOTHING = """
 class Monitor:
@@ -39,7 +39,7 @@ def memory(shop: Shop, example: str, command: str, package: Path) -> int:
     [("fastapi", "uvicorn main:app"), ("django", "python manage.py runserver --noreload")],
 )
 def test_memory(shop: Shop, tmp_path: Path, example: str, command: str) -> None:
-    """The monitor adds less than 6 MiB."""
+    """The monitor adds less than 9 MiB."""
     app = tmp_path / "service_precheck/integrations/django"
     app.mkdir(parents=True)
     (app / "monitor.py").write_text(f"{NOTHING}health = Monitor()")

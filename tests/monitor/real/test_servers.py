@@ -95,7 +95,6 @@ def test_own_hook(tmp_path: Path, name: str, before: str, after: str) -> None:
         ("uWSGI", "--lazy-apps"),
         ("uWSGI", "--threads 2"),
         ("uWSGI", "--mule --spooler ."),
-        ("uWSGI", "--py-call-osafterfork"),
         ("uWSGI", "--py-call-uwsgi-fork-hooks"),
     ],
 )

@@ -4,9 +4,7 @@ It must not open before all drivers work. `make bench` runs twenty rounds.
 """
 
 import json
-import os
 import random
-import select
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -14,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.process import Gate
+from harness.process import Finished, Gate
 from harness.protocols.stack import Stack
 
 pytestmark = [pytest.mark.xdist_group("stack"), pytest.mark.timeout(300)]
@@ -32,14 +30,9 @@ def stack() -> Iterator[Stack]:
         yield made
 
 
-def ended(gate: Gate) -> float:
-    """Wait until the gate ends. Return the time at which it ended."""
-    descriptor = os.pidfd_open(gate.pid)
-    try:
-        assert select.select([descriptor], [], [], 90)[0], gate.stdout
-        return time.monotonic()
-    finally:
-        os.close(descriptor)
+def ended(gate: Gate) -> tuple[Finished, float]:
+    """Wait until the gate ends. Return its result, and the time at which it ended."""
+    return gate.wait(90), time.monotonic()
 
 
 def test_gate_opens_after_the_last_server(stack: Stack, tmp_path: Path) -> None:
@@ -56,9 +49,8 @@ def test_gate_opens_after_the_last_server(stack: Stack, tmp_path: Path) -> None:
         children = gate.proc(f"task/{gate.pid}/children").read_text()
         end = threads.submit(ended, gate)
         stack.begin(random.Random(seed))
-        opened = end.result()
+        done, opened = end.result()
         seen = stack.seen()
-        done = gate.wait()
     stack.stop()
     events = [json.loads(line) for line in done.stdout.splitlines()]
     causes = {event["cause"] for event in events if event.get("cause")}
