@@ -21,12 +21,10 @@ from harness.cluster.helpers import ROOT, Cluster
 from harness.daemon import Daemon
 from harness.netns import inside
 from tools.cluster import __main__ as run
-from tools.cluster.settings import BIN
+from tools.cluster.settings import BIN, RESOLVER
 
 from . import cpu_usage
 
-# The DNS server in the nodes' resolv.conf.
-RESOLVER = "10.77.0.53"
 # With this configuration, CoreDNS replies that names such as db-0.db.shop do not exist, as the DNS
 # root servers do.
 UPSTREAM = """.:53 {

@@ -10,7 +10,7 @@ import tempfile
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
@@ -27,7 +27,7 @@ PODS = 5000
 SAMPLE_SECONDS = 0.05
 KUBECTL = "kubectl get -o json"
 PRECHECK = str(Path(sys.executable).with_name("precheck"))
-GATE_LOG = "waiting: postgresql://app@db0:5432/shop: db0:5432 refused the connection [refused]\n"
+GATE_LOG = "waiting: postgresql://app@{0}:5432/shop: {0}:5432 refused the connection [refused]\n"
 
 
 @dataclass(frozen=True)
@@ -38,6 +38,7 @@ class Command:
     words: Sequence[str]
     evidence: str
     status: int = 0
+    scope: str = ""
 
 
 class Cost(NamedTuple):
@@ -50,11 +51,12 @@ class Cost(NamedTuple):
 GET = Command(
     KUBECTL,
     ("kubectl", "get", "deployments,pods,services,configmaps", "-A", "--output=json"),
-    '"name": "app49x27"',
+    '"name": "app9x27"',
 )
 LINT = Command("lint -A", (PRECHECK, "lint", "-A"), "checked 1500 workloads")
 GRAPH = Command("graph -A", (PRECHECK, "graph", "-A"), "app49x27")
 WHY = Command("why NAME", (PRECHECK, "why", "app0x20", "-n", "shared"), "memory for db0", status=1)
+WHY_ALL = Command("why -A", (PRECHECK, "why", "-A"), "for one reason", status=1)
 
 
 def measure(_installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
@@ -62,12 +64,19 @@ def measure(_installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     teams, rounds = PODS // simulated_objects.PODS_PER_TEAM, 1 if quick else 3
     yield from compare((LINT, GRAPH), simulated_objects.healthy(teams), rounds)
     yield from compare((WHY,), simulated_objects.stuck(teams), rounds)
+    # The time should grow no faster than the number of pods.
+    for count in (teams // 5, teams):
+        command = replace(WHY_ALL, scope=f" with {count * simulated_objects.PODS_PER_TEAM:,} pods")
+        objects = simulated_objects.stuck_everywhere(count)
+        yield from compare((command,), objects, rounds, "db0.team0.svc")
 
 
-def compare(commands: Sequence[Command], objects: Iterable[Object], rounds: int) -> Iterator[Row]:
+def compare(
+    commands: Sequence[Command], objects: Iterable[Object], rounds: int, database: str = "db0"
+) -> Iterator[Row]:
     """Yield two rows for each command. The commands and kubectl take turns on the same objects."""
     costs: dict[Command, list[Cost]] = {command: [] for command in (*commands, GET)}
-    with serving(Api(objects, GATE_LOG)) as variables:
+    with serving(Api(objects, GATE_LOG.format(database))) as variables:
         env = {**os.environ, **variables, "PATH": f"{BIN}:{os.environ['PATH']}"}
         for command in list(costs) * rounds:
             costs[command].append(cost_of(command, env))
@@ -75,7 +84,7 @@ def compare(commands: Sequence[Command], objects: Iterable[Object], rounds: int)
         both = {GATE: costs[command], KUBECTL: costs[GET]}
         memory = {name: [cost.mebibytes for cost in runs] for name, runs in both.items()}
         cpu = {name: [cost.seconds for cost in runs] for name, runs in both.items()}
-        key, title = f"large/{command.words[1]}", f"`{command.title}`"
+        key, title = f"large/{command.title}{command.scope}", f"`{command.title}`{command.scope}"
         yield Row(f"{key}/memory", f"{title}: peak memory", "MiB", memory, Goal(0.4, KUBECTL))
         yield Row(f"{key}/cpu", f"{title}: CPU time", "s", cpu)
 

@@ -41,6 +41,14 @@ def stuck(teams: int) -> Iterator[Object]:
         yield from _clients(team, "shared", "db0", State.AT_THE_GATE)
 
 
+def stuck_everywhere(teams: int) -> Iterator[Object]:
+    """Yield a namespace for each team. All gates wait for `db0` in the first one."""
+    for team in range(teams):
+        namespace, state = f"team{team}", State.UP if team else State.UNSCHEDULABLE
+        yield from Workload(namespace, f"db{team}", 5432, state=state).objects()
+        yield from _clients(team, namespace, "db0.team0.svc", State.AT_THE_GATE)
+
+
 def _clients(team: int, namespace: str, database: str, gated_state: State) -> Iterator[Object]:
     """Yield a team's cache, and its applications. These call each other in a tree."""
     cache = f"cache{team}"

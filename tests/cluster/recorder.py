@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import time
 from collections.abc import Sequence
 from pathlib import Path
@@ -38,10 +37,8 @@ def record(cluster: Cluster, home: str, elsewhere: str, custom_kinds: Sequence[s
             "api-resources": cluster.kubectl("api-resources", "--output=name"),
             "api-versions": cluster.kubectl("api-versions"),
         }
-    # The address of this machine's DNS server does not belong in the project.
-    text = re.sub(r"(?<![\d.])(?!10\.96\.)[\d.]{7,}:53\b", "192.0.2.53:53", snapshot.lines())
-    # Nor do its paths, which Go's stack traces contain.
-    text = text.replace(f"{Path.home()}/go/", "/go/")
+    # Go's stack traces contain paths of this machine, which do not belong in the project.
+    text = snapshot.lines().replace(f"{Path.home()}/go/", "/go/")
     return text.replace(elsewhere, "elsewhere").replace(home, HOME)
 
 

@@ -12,6 +12,7 @@ from .settings import (
     LOCAL_REGISTRY,
     NODES,
     PODS,
+    RESOLVER,
     SERVICES,
     STATE,
     control_group,
@@ -154,7 +155,7 @@ class Node:
         (self.folder / "kubelet.json").write_text(json.dumps(self._kubelet()))
         (self.folder / "kube-proxy.json").write_text(json.dumps(self._proxy()))
         # Nothing has this address, unless the benchmark runs a DNS server there.
-        (self.folder / "resolv.conf").write_text("nameserver 10.77.0.53\n")
+        (self.folder / "resolv.conf").write_text(f"nameserver {RESOLVER}\n")
 
     def containerd(self) -> list[str]:
         """Return the command line of containerd."""

@@ -27,7 +27,7 @@ from .daemons import (
     nodes,
     scheduler,
 )
-from .settings import ADDRESSES, API, NODES, PODS, STATE, STATUS, control_group
+from .settings import ADDRESSES, API, NODES, PODS, RESOLVER, STATE, STATUS, control_group
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -133,6 +133,13 @@ def hide_machine() -> None:
     The cluster sees copies instead, which disappear with its mount namespace.
     """
     run("mount", "-t", "tmpfs", "tmpfs", "/run")
+    # containerd looks up registries at the same server as the nodes.
+    resolver, ours = Path("/etc/resolv.conf").resolve(), Path("/run/nodes-resolv.conf")
+    ours.write_text(f"nameserver {RESOLVER}\n")
+    if resolver.is_relative_to("/run"):
+        resolver.parent.mkdir(parents=True, exist_ok=True)
+        resolver.touch()
+    run("mount", "--bind", str(ours), str(resolver))
     state = os.open(STATE, os.O_PATH)
     # Some of the folders may not exist. In an overlay, we can create them without changing the
     # machine.

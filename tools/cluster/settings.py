@@ -22,6 +22,8 @@ HAS_BETA_POLICY = os.environ.get("PRECHECK_API_SERVER") != "1.36"
 NODES = ("node-1", "node-2")
 # The address of each node, and the addresses of its pods.
 ADDRESSES = {"node-1": "10.77.0.1", "node-2": "10.77.0.2"}
+# The DNS server of the nodes. Only the benchmarks run one there.
+RESOLVER = "10.77.0.53"
 PODS = {"node-1": "10.78.1.0/24", "node-2": "10.78.2.0/24"}
 SERVICES = "10.96.0.0/16"
 API_SERVICE, DNS_SERVICE = "10.96.0.1", "10.96.0.10"

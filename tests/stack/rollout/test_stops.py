@@ -117,6 +117,18 @@ def test_an_announced_node(reason):
     assert rollout(snapshot, TIMEOUT).result == "timeout"
 
 
+@pytest.mark.parametrize(("is_ready", "result"), [(False, "timeout"), (True, "lasting-cause")])
+def test_another_container_of_the_crashing_pod(is_ready, result):
+    """While it starts, it may still bring what the crashing one lacks."""
+    snapshot = Snapshot.of("crash-with-last-words")
+    pod = snapshot.manifest("Pod", "search")
+    pod["spec"]["containers"].append({"name": "sync", "image": "sync"})
+    state = {"running": {"startedAt": ago(snapshot, 5)}}
+    status = {"name": "sync", "ready": is_ready, "restartCount": 0, "lastState": {}, "state": state}
+    pod["status"]["containerStatuses"].append(status)
+    assert rollout(snapshot, TIMEOUT, script=retrying(snapshot)).result == result
+
+
 def test_a_lagging_generation():
     """The pods and their causes may be those of the release that this one repairs."""
     snapshot = Snapshot.of("command-not-found")

@@ -20,5 +20,5 @@ spec:
         image: busybox:1.37
         command: [sh, -c, 'httpd -f -p 8080']
         volumeMounts: [{name: ca, mountPath: /ca}]
-        lifecycle: {postStart: {exec: {command: [sh, -c, 'cat /ca/ca.crt > /tmp/trust.pem']}}}
+        lifecycle: {postStart: {exec: {command: [sh, -c, 'cat /ca/ca.crt > /dev/null']}}}
         readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 2}

@@ -18,7 +18,7 @@ spec:
         - -c
         - |
           bold=$(tput bold)
-          if test "$(wget -q -T 3 -O - http://locks:8080/lease)" != free; then
+          if test "$(printf 'GET /lease HTTP/1.0\r\n\r\n' | nc locks 8080 | tail -n 1)" != free; then
             echo "${bold}FATAL: cannot take the lease: another instance is running" >&2
             exit 1
           fi

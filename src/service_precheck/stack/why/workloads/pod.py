@@ -5,7 +5,8 @@ from dataclasses import replace
 from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.steps import Step, is_job
+from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.steps import Diagnosis, Step, is_job
 from service_precheck.stack.why.logs.quotes import connection_errors, fails_to_connect
 from service_precheck.stack.why.pods.crashes import REASONS_WITHOUT_LOG, CrashedContainer
 from service_precheck.stack.why.pods.pending import PendingPod
@@ -40,12 +41,23 @@ def _scheduled_steps(cluster: Cluster, pod: Pod) -> list[Step]:
     runs_again = any(item.must_end and (item.running_since or item.ended) for item in holding)
     if runs_again or (holding and not pod.condition("Initialized").is_true):
         return _init_steps(cluster, holding[0], holding[1:])
-    steps = []
-    for container in _down_containers(cluster, pod):
-        steps += _container_steps(cluster, container)
+    down = _down_containers(cluster, pod)
+    steps = [step for container in down for step in _container_steps(cluster, container)]
+    if len(down) > 1 and any(_may_be_starting(cluster, container) for container in down):
+        # It may bring what the others lack, as a sidecar that fills a shared volume does.
+        return [step if _is_hopeless(step) else step.as_guess() for step in steps]
     if steps:
         return steps
     return [PendingPod(cluster, pod).down_as_a_whole()]
+
+
+def _may_be_starting(cluster: Cluster, container: LiveContainer) -> bool:
+    is_running = bool(container.running_since) and not container.is_crashing(cluster.now)
+    return is_running and not container.is_ready
+
+
+def _is_hopeless(step: Step) -> bool:
+    return isinstance(step.to, Diagnosis) and step.to.outlook is Outlook.HOPELESS
 
 
 def _init_steps(cluster: Cluster, first: LiveContainer, later: list[LiveContainer]) -> list[Step]:
