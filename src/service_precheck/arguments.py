@@ -393,7 +393,7 @@ def _read_values(option: AnyOption, texts: Sequence[str], place: str, parsed: Ar
                     "the value is not valid",
                     f"write --{option.name} {option.kind.shape}",
                 )
-            elif option.name == "timeout" and text in ("0", "0s"):
+            elif option.name == "timeout" and option.default is None and text in ("0", "0s"):
                 advice = "to wait forever, remove the option"
             problem = f"--{option.name}: {problem}"
             kind = ErrorKind.UNSET if "$(" in text else ErrorKind.OTHER

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.process import CLI, GATE, Finished, need_root, run
+from harness.process import CLI, GATE, Finished, call, need_root, run
 from service_precheck.arguments import SUBCOMMANDS, misplaced_subcommand, read_gate_arguments
 from service_precheck.cli import dispatch
 from service_precheck.core.project import VERSION
@@ -280,3 +280,15 @@ def test_the_first_word_of_another_tool(line: str, advice: str) -> None:
     for done in (run(*line.split()), precheck("wait", *line.split())):
         assert (done.status, advice in done.stderr) == (2, True)
         assert "hunter2" not in done.stderr
+
+
+def test_a_defect_is_not_a_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A pipeline may roll back after status 1. The exception's text may contain a secret."""
+
+    def fail(*_: object) -> int:
+        raise ValueError("s3" + "cret")
+
+    monkeypatch.setattr("service_precheck.cli.rollout.run", fail)
+    done = call("rollout", "shop")
+    assert done.status == 70
+    assert "s3cret" not in done.stderr

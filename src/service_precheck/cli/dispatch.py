@@ -11,6 +11,7 @@ from contextlib import redirect_stdout
 from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.core.errors import UsageError, is_typo
 from service_precheck.engine.state import ExitStatus
+from service_precheck.report.output import write_traceback
 from service_precheck.system import signals
 from service_precheck.system.environment import CAN_RUN_MONITOR, command_name, use_utf_8
 
@@ -65,6 +66,10 @@ def _run_subcommand(subcommand: str, arguments: list[str], environment: Mapping[
         text = "".join(f"{command_name()} {subcommand}: {found}\n" for found in error.errors)
         print_error(wrapped_for_terminal(text))
         return ExitStatus.INVALID_INPUT
+    except Exception as error:
+        # Python's status 1 would be a verdict, on which a pipeline may roll back.
+        write_traceback(error, in_attempt=False)
+        return ExitStatus.DEFECT
     return result.finish(status)
 
 

@@ -1,5 +1,6 @@
 """`rollout` stops only for a cause that has proved to last."""
 
+import copy
 import re
 
 import pytest
@@ -88,7 +89,7 @@ def test_the_grace_period_begins_after_the_other_starts():
 
     run = rollout(snapshot, script=script)
     assert run.result == "lasting-cause"
-    assert 140 < run.seconds < 180
+    assert 160 <= run.seconds < 200
 
 
 @pytest.mark.parametrize(
@@ -106,6 +107,42 @@ def test_the_answer_of_a_registry(message, result):
     snapshot = with_pull_error(message)
     add_slow_workload(snapshot)
     assert rollout(snapshot, TIMEOUT, script=retrying(snapshot)).result == result
+
+
+def test_a_pull_secret_that_the_release_may_still_write():
+    """A registry that denies a pod with a pull secret may accept the next one."""
+    snapshot = with_pull_error("pull access denied, repository does not exist")
+    for item in snapshot.objects:
+        if item["kind"] == "Pod":
+            item["spec"]["imagePullSecrets"] = [{"name": "registry"}]
+    add_slow_workload(snapshot)
+    assert rollout(snapshot, TIMEOUT, script=retrying(snapshot)).result == "timeout"
+
+
+def test_another_pod_of_the_crashing_workload():
+    """One replica may crash until another one has pulled its image."""
+    snapshot = Snapshot.of("crash-with-last-words")
+    snapshot.manifest("Deployment", "search")["spec"]["replicas"] = 2
+    other = copy.deepcopy(snapshot.manifest("Pod", "search"))
+    other["metadata"] |= {"name": f"{other['metadata']['name']}x", "uid": "other"}
+    other["status"]["phase"] = "Pending"
+    for status in statuses(other):
+        status |= {"restartCount": 0, "lastState": {}, "ready": False, "started": False}
+        status["state"] = {"waiting": {"reason": "ContainerCreating"}}
+    snapshot.objects.append(other)
+
+    def script(elapsed):
+        retrying(snapshot)(elapsed)
+        other["metadata"]["creationTimestamp"] = other["status"]["startTime"] = ago(snapshot, 5)
+
+    assert rollout(snapshot, TIMEOUT, script=script).result == "timeout"
+
+
+def test_a_status_that_is_newer_than_the_list_of_pods():
+    """Without its pods, nobody knows for how long they have run."""
+    snapshot = Snapshot.of("all-is-up")
+    snapshot.objects.remove(snapshot.manifest("Pod", "orders"))
+    assert rollout(snapshot, "orders", TIMEOUT).result == "timeout"
 
 
 @pytest.mark.parametrize("reason", ["TriggeredScaleUp", "Nominated"])

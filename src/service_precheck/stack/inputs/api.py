@@ -18,7 +18,9 @@ from urllib.parse import quote, urlencode
 
 import msgspec
 
+from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.kinds import Kind
+from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.objects.base import Object
@@ -70,7 +72,8 @@ class Api:
         """Make one request alone, or each would repeat a failed login. Raises UsageError."""
         reply = self._get("/version")
         if reply.error and not reply.is_forbidden and not reply.lacks_kind:
-            raise reply.failure("pods")
+            problem = f"cannot reach the cluster: {without_values(reply.error)}"
+            raise invalid(problem, "check that kubectl version works")
 
     def send(self, request: Request) -> Reply:
         """Return the reply to a request."""

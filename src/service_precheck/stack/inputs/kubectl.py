@@ -24,7 +24,6 @@ from functools import partial
 from http.client import HTTPConnection, HTTPResponse
 from pathlib import Path
 from typing import IO
-from urllib.parse import urlsplit
 
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.kubernetes.kinds import is_namespace
@@ -90,7 +89,7 @@ def running_proxy(options: Sequence[str]) -> Iterator[Proxy]:
             context = _read_context(kubectl, options)
             folder = stack.enter_context(_private_folder())
             words = [kubectl, "proxy", "--reject-methods=^(POST|PUT|PATCH|DELETE)$", *options]
-            if urlsplit(context.server).path.strip("/"):
+            if context.server.split("://")[-1].partition("/")[2].strip("/"):
                 # Rancher serves each cluster under a path of its own.
                 words.append("--append-server-path")
             path, prefix = str(Path(folder, "api")), ""
@@ -100,7 +99,7 @@ def running_proxy(options: Sequence[str]) -> Iterator[Proxy]:
                 prefix = f"/{secrets.token_hex()}"
                 words += ("--address=127.0.0.1", "--port=0", f"--api-prefix={prefix}/")
             log = stack.enter_context(Path(folder, "log").open("w+", errors="replace"))
-            # A login may ask a question in a terminal.
+            # In a terminal, a login may ask a question, or show a code for the browser.
             is_interactive = context.has_login_program and os.isatty(0)
             output = stack.enter_context(_started(words, log, is_interactive=is_interactive))
         except OSError as error:
@@ -168,7 +167,7 @@ def _started(words: list[str], log: IO[str], *, is_interactive: bool) -> Iterato
         words,
         stdin=None if is_interactive else subprocess.DEVNULL,
         stdout=subprocess.PIPE,
-        stderr=log,
+        stderr=None if is_interactive else log,
         encoding="utf-8",
         errors="replace",
         process_group=None if is_interactive or sys.platform == "win32" else 0,

@@ -12,7 +12,7 @@ from service_precheck.stack.why.answer.answer import Answer
 from service_precheck.system import clock
 
 from .changes import Changes
-from .judge import Judge, past_deadline
+from .judge import Judge, is_past_deadline
 from .look import Look, Looker
 from .release import Release
 
@@ -119,7 +119,7 @@ class Follower:
             return Ending.UP
         if self._judge.is_lasting(look):
             return Ending.LASTING_CAUSE
-        if past_deadline(look, self._began_in_cluster):
+        if is_past_deadline(look, self._began_in_cluster):
             return Ending.PROGRESS_DEADLINE
         return Ending.TIMEOUT if is_last else None
 

@@ -14,8 +14,8 @@ from collections.abc import Hashable
 from dataclasses import dataclass
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Outlook
 from service_precheck.stack.why.answer.steps import Diagnosis, Subject
 
@@ -36,6 +36,11 @@ class _Suspect:
     held: frozenset[Reference]
     true_at: float
 
+    @property
+    def is_independent(self) -> bool:
+        """True if no other start can take this cause away."""
+        return self.outlook in (Outlook.HOPELESS, Outlook.REFUSED)
+
 
 class Judge:
     """Remembers since when each suspect has been there. All times are the cluster's.
@@ -50,6 +55,7 @@ class Judge:
         self._absent_since: dict[Hashable, float] = {}
         # The last time at which each subject was starting, without a suspect.
         self._starting: dict[Reference, float] = {}
+        self._still_starting: set[Reference] = set()
         self._best: dict[Reference, int] = {}
         self._last_progress = 0.0
 
@@ -67,7 +73,9 @@ class Judge:
         self._note_suspects(now, suspects)
 
         ends = {key: self._end_of_grace(key, suspect) for key, suspect in suspects.items()}
-        self.next_decision = min((end for end in ends.values() if end > now), default=math.inf)
+        # While something is starting, most of these ends move with each look.
+        due = (ends[k] for k in ends if suspects[k].is_independent or not self._still_starting)
+        self.next_decision = min((end for end in due if end > now), default=math.inf)
         lasting = set()
         for key, suspect in suspects.items():
             if now >= ends[key] and suspect.outlook is Outlook.HOPELESS:
@@ -84,12 +92,18 @@ class Judge:
         for key in suspects.keys() & self._since.keys():
             for reference in suspects[key].held:
                 self._starting.pop(reference, None)
+        held = {reference for suspect in suspects.values() for reference in suspect.held}
         waiting = {Subject(resource).reference for resource in look.down}
         for item in look.explanations:
+            last = item.steps[-1]
             if item.cause.outlook is Outlook.OPEN:
-                waiting.add(item.steps[-1].subject.reference)
-        held = (suspect.held for suspect in suspects.values())
-        self._starting |= dict.fromkeys(waiting.difference(*held), now)
+                waiting.add(last.subject.reference)
+            # One pod of a workload may be starting while another one crashes for lack of it.
+            if last.kind is CauseKind.STARTING and last.waits and last.subject.reference in held:
+                self._last_progress = now
+        # A start may have lasted until just before this look.
+        self._starting |= dict.fromkeys((waiting | self._still_starting) - held, now)
+        self._still_starting = waiting - held
         for workload in look.present:
             count = progress_of(look.cluster, workload)
             if count > self._best.setdefault(workload.reference, count):
@@ -158,15 +172,14 @@ def _times_held(explanation: Explanation) -> dict[Subject, float]:
     return times
 
 
-def past_deadline(look: Look, since: float) -> list[Workload]:
-    """Return the Deployments that have exceeded `progressDeadlineSeconds` after a time.
+def is_past_deadline(look: Look, since: float) -> bool:
+    """Return True if a Deployment has exceeded `progressDeadlineSeconds` after a time.
 
     The condition of an earlier attempt stays until Kubernetes retries, even after a fix.
     """
-    found = []
     for workload in look.present:
         progress = workload.condition("Progressing")
         is_new = progress.last_update_time >= since and not workload.has_stale_status
         if is_new and progress.reason == "ProgressDeadlineExceeded" and workload in look.down:
-            found.append(workload)
-    return found
+            return True
+    return False

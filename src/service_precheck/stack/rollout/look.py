@@ -99,11 +99,10 @@ class Looker:
     def _why_deleted(self, cluster: Cluster, workload: Reference) -> Explanation | None:
         """Return None for a Job that has succeeded."""
         last = self._last_seen.get(workload)
-        if workload.kind == "job" and last and last.verdict.ready:
-            self._completed.add(workload)
-        if workload in self._completed:
+        is_job = workload.kind == "job"
+        if workload in self._completed or (is_job and last and last.verdict.ready):
             return None
-        end = job_end(self._source, workload) if workload.kind == "job" else None
+        end = job_end(self._source, workload) if is_job else None
         if end and end.reason == "Completed":
             self._completed.add(workload)
             return None

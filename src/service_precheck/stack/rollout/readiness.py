@@ -26,7 +26,11 @@ def up_at(cluster: Cluster, workload: Workload) -> float:
         return math.inf
     if is_job(workload):
         return 0
-    return max(map(_proven_at, _new_pods(cluster, workload)), default=0)
+    # With `OnDelete` or a partition, all pods may still have the old template.
+    pods = _new_pods(cluster, workload) or _active_pods(cluster, workload)
+    # The list of pods may be a moment older than the status.
+    needs_pods = workload.traits.has_replicas and workload.replicas > 0
+    return max(map(_proven_at, pods), default=math.inf if needs_pods else 0)
 
 
 def progress_of(cluster: Cluster, workload: Workload) -> int:
@@ -37,8 +41,11 @@ def progress_of(cluster: Cluster, workload: Workload) -> int:
 
 
 def _new_pods(cluster: Cluster, workload: Workload) -> list[Pod]:
-    pods = cluster.stack.pods_of(workload)
-    return [pod for pod in pods if pod.is_active and cluster.has_new_template(pod)]
+    return [pod for pod in _active_pods(cluster, workload) if cluster.has_new_template(pod)]
+
+
+def _active_pods(cluster: Cluster, workload: Workload) -> list[Pod]:
+    return [pod for pod in cluster.stack.pods_of(workload) if pod.is_active]
 
 
 def _proven_at(pod: Pod) -> float:

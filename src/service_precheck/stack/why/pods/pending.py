@@ -119,7 +119,8 @@ class PendingPod(Explainer):
         if container.waiting.reason in _NEVER_PULLED:
             cause, tried = cause.with_outlook(Outlook.REFUSED), self._cluster.now - _CREATE_ROUND
         elif _REFUSED.search(reason.replace(image, "")):
-            cause = cause.with_outlook(Outlook.REFUSED)
+            # A Job or an operator of the same release may still write the Secret.
+            cause = cause.with_outlook(Outlook.LASTING if cause.products else Outlook.REFUSED)
         return self._step(f"cannot start{container.which}", cause, reason).as_of(tried)
 
     def not_set_up(self) -> list[Step]:

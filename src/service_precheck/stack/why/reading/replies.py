@@ -44,14 +44,14 @@ class Replies:
             if purpose == READY_CLIENTS or len(requests) <= SPARE_LOGS:
                 wanted |= dict.fromkeys(islice(requests, SPARE_LOGS))
         new = [request for request in wanted if request not in self.known]
-        self.run(new)
+        self._run(new)
         return bool(new)
 
     def count_left_out(self) -> int:
         """Return the number of spare requests beyond the limit."""
         return len(set[Request]().union(*self._spare.values()).difference(self.known))
 
-    def run(self, requests: Sequence[Request]) -> None:
+    def _run(self, requests: Sequence[Request]) -> None:
         """Make some requests now, several at a time."""
         with ThreadPoolExecutor(AT_ONCE) as pool:
             self.known.update(zip(requests, pool.map(self._source.send, requests), strict=True))

@@ -125,7 +125,7 @@ def _custom(cluster: Cluster, question: _Question) -> Topic | None:
 
 
 def _owned_by_unseen(cluster: Cluster, word: str, name: str) -> list[Workload]:
-    """Return the workloads of an operator's object that kubectl has not returned."""
+    """Return the workloads of an operator's object that we could not read."""
     kind, _, group = split_kind(word)
     owner = Reference(group, kind, cluster.home, name)
     owned = cluster.settled(lambda: operators.owned_by(cluster, owner))

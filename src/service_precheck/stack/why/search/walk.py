@@ -24,7 +24,7 @@ from .question import Topic, active
 
 
 class Walk:
-    """One round of the search, with the objects that kubectl has returned so far."""
+    """One round of the search, with the objects that we have read so far."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -137,7 +137,7 @@ class Walk:
 
 
 def find_causes(cluster: Cluster, start: Callable[[Walk], list[Step]]) -> list[Explanation]:
-    """Walk from some first steps, again and again, until kubectl has returned all that it needs."""
+    """Walk from some first steps, again and again, until we have read all that it needs."""
 
     def one_round() -> list[Step]:
         walk = Walk(cluster)
