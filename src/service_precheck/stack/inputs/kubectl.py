@@ -73,7 +73,7 @@ class Proxy:
 
 @dataclass(frozen=True)
 class _Context:
-    """The parts of a kubeconfig that the proxy does not apply by itself."""
+    """The parts of a kubeconfig that the proxy does not apply on its own."""
 
     server: str = ""
     namespace: str = ""

@@ -1,4 +1,4 @@
-"""Answer for a whole cluster: search each namespace by itself, and name each cause once.
+"""Answer for a whole cluster: search each namespace on its own, and name each cause once.
 
 The search compares names within its stack, so one stack of all namespaces would be slow.
 """
