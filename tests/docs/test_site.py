@@ -136,7 +136,7 @@ def test_navigation_on_a_phone(browser: Chrome) -> None:
     screen = {"width": 375, "height": 700, "deviceScaleFactor": 1, "mobile": False}
     browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", screen)
     browser.refresh()
-    click(browser, "//header//label[@for='__drawer']")
+    click(browser, "//header//button[normalize-space()='Navigation']")
     assert choose(browser, "Reference", "Output").startswith("Output")
     assert browser.execute_script("return document.documentElement.scrollWidth") <= 375
 
