@@ -96,8 +96,8 @@ def follow(user: User, release: Release, timeout: int) -> End:
         output, log = process.communicate()
     seconds = time.monotonic() - began
     causes = (json.loads(output or "{}").get("why") or {}).get("causes", ())
-    kinds = {cause["kind"] for cause in causes}
-    roots = {name for cause in causes for name in cause["objects"]}
+    kinds = frozenset(cause["kind"] for cause in causes)
+    roots = frozenset(name for cause in causes for name in cause["objects"])
     end = End(seconds, process.returncode != 0, (kinds, roots) == (release.kinds, release.roots))
     print(f"{release.name}: {end}\n{log}", file=sys.stderr, flush=True)
     return end

@@ -79,7 +79,8 @@ def _blind(folder: Path) -> Release:
 
 
 def _app(name: str, container: Object, pod: Object | None = None, **spec: object) -> Object:
-    return workload("Deployment", name, **spec, template=template(name, container, **pod or {}))
+    own = template(name, container, **pod or {})
+    return workload("Deployment", name, container, **spec, template=own)
 
 
 def _service(name: str) -> Object:
