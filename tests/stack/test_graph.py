@@ -166,7 +166,7 @@ def test_errors(words: tuple[str, ...], message: str) -> None:
 
 def test_a_variable_of_a_gate_in_a_script() -> None:
     """The shell leaves `env(NAME)` to the gate, which waits for its value."""
-    setup = shell("/bin/service-precheck 'env(PEER):80' 'env(UNKNOWN):80'", TEAM="shop")
+    setup = shell("/bin/service-precheck 'env(PEER):80' 'env(UNKNOWN):80'", PEER="api")
     (edge,) = edges(with_pod(workload("web"), initContainers=[setup]), *app("api"))
     assert (edge["to"], edge["waits"]) == (["default/deployment/api"], True)
 

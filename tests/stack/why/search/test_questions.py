@@ -49,11 +49,6 @@ def test_a_question_about_a_service(stack: str, service: str, fault: Fault) -> N
             Fault(CauseKind.PORT, "deployment/db", "5432"),
         ),
         (
-            "gate-and-loop-wait-for-one-port",
-            "db-6cbfcb444c-hgk2h",
-            Fault(CauseKind.PORT, "deployment/db", "5432"),
-        ),
-        (
             "target-port-leads-nowhere",
             "orders",
             Fault(CauseKind.PORT, "service/orders", "targetPort", "8080"),
@@ -74,6 +69,14 @@ def test_a_question_about_a_ready_culprit(stack: str, question: str, fault: Faul
     """If the answer for a waiter blames a workload or its Service, the answer for this workload
     agrees."""
     assert "shop" in expect(Snapshot.of(stack), question, fault, is_ready=True).chain
+
+
+def test_a_question_about_the_pod_of_a_ready_culprit() -> None:
+    """The answer is that for its workload."""
+    snapshot = Snapshot.of("gate-and-loop-wait-for-one-port")
+    pod = snapshot.manifest("Pod", "db")["metadata"]["name"]
+    fault = Fault(CauseKind.PORT, "deployment/db", "5432")
+    assert "shop" in expect(snapshot, pod, fault, is_ready=True).chain
 
 
 def test_a_ready_workload_without_its_service() -> None:
