@@ -50,4 +50,4 @@ def test_cluster() -> None:
     done = run(json.dumps([web]), command=[sys.executable, "-c", WHY])
     assert done.status == 0, done.stderr
     (cause,) = json.loads(done.stdout)["causes"]
-    assert (cause["kind"], cause["objects"]) == ("off", ["shop/cloneset/web"])
+    assert (cause["kind"], cause["objects"]) == ("off", ["cloneset/web"])

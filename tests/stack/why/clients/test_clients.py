@@ -119,6 +119,7 @@ def test_refusals(client: str, end: str) -> None:
 def test_timeouts(client: str) -> None:
     """After a timeout, the answer names a policy. Without one, the crash remains the cause."""
     snapshot = with_ready_server(TIMEOUTS[client])
+    snapshot.manifest("Pod", "rabbitmq")["spec"]["nodeName"] = "another-node"
     expect(snapshot, "worker", WORKER_CRASHES)
     snapshot.manifest("Service", "mq")["spec"]["internalTrafficPolicy"] = "Local"
     fault = Fault(CauseKind.POLICY, "service/mq", "internalTrafficPolicy: Local")
