@@ -3,11 +3,11 @@
 import json
 
 import pytest
-from service_precheck.stack.inputs.listings import PAGE_SIZE
 
 from harness.builders import service, with_pod, workload
 from harness.cluster.asking import User
 from harness.cluster.helpers import Namespace, new, until
+from service_precheck.stack.inputs.api import PAGE_SIZE
 
 pytestmark = [pytest.mark.timeout(300)]
 

@@ -122,7 +122,12 @@ def shared_libraries(program: Path) -> dict[str, tuple[bytes, int]]:
     """Return the shared libraries that a program of this machine needs, as files for `archive`."""
     output = subprocess.run(["ldd", program], check=True, capture_output=True, text=True).stdout
     libraries = [Path(word) for word in output.split() if word.startswith("/")]
-    return {str(path).lstrip("/"): (path.read_bytes(), 0o755) for path in libraries}
+    files = {}
+    for path in libraries:
+        # An image lacks this machine's ld.so.conf, so its loader would not search /opt.
+        place = path if str(path).startswith(("/lib", "/usr/lib")) else Path("/usr/lib", path.name)
+        files[str(place).lstrip("/")] = (path.read_bytes(), 0o755)
+    return files
 
 
 def can_bootstrap() -> bool:
