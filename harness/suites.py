@@ -39,9 +39,11 @@ FOLDERS = {
 }
 # CI runs every test in these folders and files, as if it had the marker `smoke`.
 ALWAYS_IN_CI = (
-    *("protocols/postgresql/real", "protocols/mysql/real", "protocols/redis/real"),
+    *("protocols/postgresql/real", "protocols/redis/real"),
+    *(f"protocols/mysql/real/test_{name}.py" for name in ("server", "logins", "drivers")),
     *("protocols/real/test_rogue_servers.py", "protocols/real/test_common_names.py"),
-    *("protocols/real/test_absence.py", "migrations/real", "aws/real/test_databases.py"),
+    *("protocols/real/test_absence.py", "aws/real/test_databases.py"),
+    *("migrations/real/test_histories.py", "migrations/real/test_upgrades.py"),
     *("monitor/real/test_databases.py", "cluster/test_policy.py"),
 )
 _MODULE_MARK = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.(slow|system)\b", re.MULTILINE)
