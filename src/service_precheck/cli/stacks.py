@@ -1,6 +1,5 @@
 """The input that `lint` and `graph` share, and the notes about it."""
 
-import gc
 import os
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -18,6 +17,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.advice.foreign_syntax import Operand
 from service_precheck.targets.masking import mask
 
+from . import garbage
 from .printing import print_error
 from .stack_options import reads_cluster
 
@@ -47,8 +47,7 @@ def read_inputs(
 
     A cluster is also asked for `more_kinds`. Raises UsageError, also if there are no objects.
     """
-    # Nearly all objects live until the end, so frequent collections would only cost time.
-    gc.set_threshold(100_000)
+    garbage.collect_rarely()
     parsed.operands += [Operand(path, "--filename") for path in parsed.options["filename"]]
     if reads_cluster(parsed):
         inputs = _from_cluster(program, parsed, more_kinds)

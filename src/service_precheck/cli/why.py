@@ -3,7 +3,6 @@
 # The help and the completion need only the options, and must not wait for the model of a stack.
 # ruff: noqa: PLC0415
 
-import gc
 import re
 from collections.abc import Mapping, Sequence
 
@@ -12,6 +11,7 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import FLAG, choice
 
+from . import garbage
 from .stack_options import CLUSTER_OPTIONS, LABELS, NAMESPACE
 from .syntax import Syntax
 
@@ -55,8 +55,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         raise invalid("there is both a name and a selector", "write only one of them")
     if options["all-namespaces"] and (question or selector):
         raise invalid("-A explains all workloads", "for some of them, write -n NAMESPACE")
-    # As in `read_inputs`. In a large cluster, collections would take a fifth of the time.
-    gc.set_threshold(100_000)
+    garbage.collect_rarely()
     with connected(options["context"], options["kubeconfig"]) as api:
         if options["all-namespaces"]:
             answer = why_everywhere(api, logs=logs)

@@ -79,6 +79,12 @@ class _Context:
     namespace: str = ""
     has_login_program: bool = False
 
+    @property
+    def has_server_path(self) -> bool:
+        """True if a path follows the server's host. The scheme is optional."""
+        address = self.server.split("://")[-1]
+        return "/" in address.rstrip("/")
+
 
 @contextmanager
 def running_proxy(options: Sequence[str]) -> Iterator[Proxy]:
@@ -89,7 +95,7 @@ def running_proxy(options: Sequence[str]) -> Iterator[Proxy]:
             context = _read_context(kubectl, options)
             folder = stack.enter_context(_private_folder())
             words = [kubectl, "proxy", "--reject-methods=^(POST|PUT|PATCH|DELETE)$", *options]
-            if context.server.split("://")[-1].partition("/")[2].strip("/"):
+            if context.has_server_path:
                 # Rancher serves each cluster under a path of its own.
                 words.append("--append-server-path")
             path, prefix = str(Path(folder, "api")), ""

@@ -173,7 +173,7 @@ class Step:
         object.__setattr__(self, "quotes", tuple(map(without_values, self.quotes)))
 
     def as_of(self, time: float) -> Step:
-        """Return the step for evidence that is no newer than a time."""
+        """Return the step for evidence from a given time or earlier."""
         return replace(self, true_at=min(self.true_at, time))
 
     def as_guess(self) -> Step:
