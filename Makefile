@@ -171,7 +171,7 @@ test-system: .venv/dev.stamp .venv/docs.stamp
 	$(PYTEST) $(LOCAL_TESTS) -m system $(ARGS)
 
 test-services: .venv/dev.stamp
-	$(SERVERS) base services
+	$(SERVERS) base services $(if $(filter smoke,$(ARGS)),,rust)
 	$(PYTEST) $(wildcard tests/*/real tests/protocols/*/real) -n $(WORKERS) --dist loadfile \
 		-m services $(ARGS)
 

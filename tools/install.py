@@ -8,6 +8,7 @@ is quick if nothing is missing.
 | `base`     | for the suite `system`: web and DNS servers, Helm, Chromium and more         |
 | `python`   | for the suite `newest`: the newest Python                                    |
 | `services` | databases, caches, message queues and migration tools                        |
+| `rust`     | sqlx, which no smoke test needs                                              |
 | `cluster`  | Kubernetes, containerd, Helm, kustomize and images                           |
 | `go`       | the parts of these sets that take the longest to build                       |
 | `image`    | registries and container tools, also for `make release-dry-run`              |
@@ -23,7 +24,18 @@ from typing import TYPE_CHECKING
 
 from tools.cluster import cloudnative_pg, hadoop
 from tools.cluster import services as cluster_services
-from tools.servers import chroot, conda, debian, django_projects, golang, keycloak, maven, npm, wine
+from tools.servers import (
+    chroot,
+    conda,
+    debian,
+    django_projects,
+    golang,
+    keycloak,
+    maven,
+    npm,
+    rust,
+    wine,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -52,6 +64,7 @@ def services() -> None:
     together(_java_services, roots, _conda_services, django_projects.install)
     golang.etcd()
     golang.migrate()
+    golang.goose()
     golang.nats()
 
 
@@ -97,6 +110,7 @@ def go() -> None:
     golang.coredns()
     golang.etcd()
     golang.migrate()
+    golang.goose()
     golang.nats()
     golang.containerd()
     golang.flux()
@@ -119,6 +133,7 @@ SETS = {
     "base": base,
     "python": python,
     "services": services,
+    "rust": rust.sqlx,
     "cluster": cluster,
     "operator": operator,
     "policy": policy,

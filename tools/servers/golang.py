@@ -23,6 +23,7 @@ COREDNS_PLUGINS = (
 CONTAINERD = "v2.2.3"
 CONTAINERD_PROGRAMS = ("containerd", "containerd-shim-runc-v2", "ctr")
 ETCD = "v3.6.6"
+GOOSE = "v3.30.2"
 MIGRATE = "v4.20.1"
 NATS = "v2.15.3"
 CLOUDNATIVE_PG = "v1.30.2"
@@ -76,6 +77,11 @@ def etcd() -> None:
 def migrate() -> None:
     """Build golang-migrate, with only its drivers for PostgreSQL and MySQL."""
     _build("migrate", MIGRATE, "half a minute", _migrate)
+
+
+def goose() -> None:
+    """Build goose, with only its drivers for PostgreSQL and MySQL."""
+    _build("goose", GOOSE, "half a minute", _goose)
 
 
 def nats() -> None:
@@ -134,6 +140,12 @@ def _containerd(go: str, work: Path, name: str) -> None:
 def _migrate(go: str, work: Path, _: str) -> None:
     package = f"github.com/golang-migrate/migrate/v4/cmd/migrate@{MIGRATE}"
     _run(go, work, "install", "-tags=postgres,mysql", package)
+
+
+def _goose(go: str, work: Path, _: str) -> None:
+    unused = ("azuresql", "clickhouse", "libsql", "mssql", "sqlite3", "vertica", "ydb")
+    tags = ",".join(f"no_{driver}" for driver in unused)
+    _run(go, work, "install", f"-tags={tags}", f"github.com/pressly/goose/v3/cmd/goose@{GOOSE}")
 
 
 def _nats(go: str, work: Path, _: str) -> None:

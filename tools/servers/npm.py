@@ -28,9 +28,9 @@ def install() -> None:
         return
     node, npm = cache() / "bin/node", cache() / "bin/npm"
     if not node.exists():
-        print("not installed, because this needs Node.js from conda-forge: prisma")
+        print("not installed, because this needs Node.js from conda-forge: migration tools")
         return
-    print("installing prisma (takes some seconds)", flush=True)
+    print("installing the migration tools for Node.js (takes half a minute)", flush=True)
     with tempfile.TemporaryDirectory(dir=cache()) as work:
         made = Path(work, "made")
         shutil.copytree(REQUIREMENTS, made)
