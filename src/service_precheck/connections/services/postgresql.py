@@ -162,7 +162,8 @@ def _take_role(given: Parameters, *, has_user: bool) -> str:
 
 
 def _take_search_path(given: Parameters) -> str:
-    path = given.pop("currentschema", given.pop("search_path", ""))
+    of_rails = given.pop("schema_search_path", "")
+    path = given.pop("currentschema", given.pop("search_path", of_rails))
     # Prisma's `schema` is one name, and its case matters.
     schema = given.pop("schema", "")
     return f'"{schema}"' if schema else path
