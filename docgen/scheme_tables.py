@@ -20,7 +20,7 @@ from service_precheck.connections.kinds import ALIASES
 from service_precheck.core import remedies
 from service_precheck.core.runtime import Runtime
 from service_precheck.migrations.needs import MIGRATION_OPTIONS
-from service_precheck.migrations.tools import TOOLS
+from service_precheck.migrations.tools import OLD_DRIZZLE, TOOLS
 from service_precheck.targets import schemes
 from service_precheck.targets.common_options import COMMON
 from service_precheck.targets.groups import GROUP_OPTIONS
@@ -128,10 +128,17 @@ def common_options() -> str:
 
 
 def migration_tools() -> str:
-    lines = ["| tool | table | a file for `#migration-dir=` |", "|---|---|---|"]
-    for tool in TOOLS:
+    lines = [
+        "| tool | table | its schema | a file for `#migration-dir=` | an id for `#migration=` |",
+        "|---|---|---|---|---|",
+    ]
+    for tool in sorted(TOOLS, key=lambda tool: tool.name.lower()):
+        name = f"{tool.name} before 1.0" if tool is OLD_DRIZZLE else tool.name
+        schema = "search path" if tool.follows_search_path else "current"
+        schema = f"`{tool.schema}`, or {schema}" if tool.schema else schema
         file = f"`{tool.example_file}`" if tool.files else "not supported"
-        lines.append(f"| {tool.name} | `{tool.table}` | {file} |")
+        example = f"`{tool.example_id}`" if tool.accepts(tool.example_id) else "not supported"
+        lines.append(f"| {name} | `{tool.table}` | {schema} | {file} | {example} |")
     return "\n".join(lines)
 
 

@@ -43,7 +43,7 @@ ALWAYS_IN_CI = (
     *(f"protocols/mysql/real/test_{name}.py" for name in ("server", "logins", "drivers")),
     *("protocols/real/test_rogue_servers.py", "protocols/real/test_common_names.py"),
     *("protocols/real/test_absence.py", "aws/real/test_databases.py"),
-    *("migrations/real/test_histories.py", "migrations/real/test_upgrades.py"),
+    "migrations/real/test_histories.py",
     *("monitor/real/test_databases.py", "cluster/test_policy.py"),
 )
 _MODULE_MARK = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.(slow|system)\b", re.MULTILINE)

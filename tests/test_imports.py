@@ -74,7 +74,7 @@ def test_auto_with_postgresql_and_redis(authority: Authority) -> None:
     modules -= loaded("-c", "pass", command=[sys.executable])
     assert "service_precheck.protocols.redis.probe" in modules
     assert not modules & {"dataclasses", "pathlib"}
-    unused = ("alembic", "check", "folders", "tables")
+    unused = ("check", "files", "tables")
     assert not modules & {f"service_precheck.migrations.{name}" for name in unused}
 
 

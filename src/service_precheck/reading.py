@@ -76,7 +76,7 @@ def parse_all(
             if in_annotation:
                 _reject_programs(members[-1])
             if probed:
-                check_files(members[-1])
+                members[-1] = with_files(members[-1])
         except UsageError as error:
             from service_precheck.targets.quoting import for_display  # noqa: PLC0415 only for errors
 
@@ -101,20 +101,18 @@ def names_files(text: str) -> bool:
 
 def _read_files(texts: list[str], builder: Builder) -> FileSettings:
     """Return the settings of `auto#file=`, which the other targets may use. Raises UsageError."""
-    with_files = list(filter(names_files, texts))
-    if not with_files:
+    naming = list(filter(names_files, texts))
+    if not naming:
         return NO_FILES
     from service_precheck.auto.files import read_files  # noqa: PLC0415 only auto needs them
     from service_precheck.targets.auto import FILE, merged  # noqa: PLC0415
 
     nodes = []
-    for text in with_files:
+    for text in naming:
         # The caller reports such an error, with its place.
         with suppress(UsageError):
             node = _read(text, builder)
-            if builder.probed:
-                check_files(node)
-            nodes.append(node)
+            nodes.append(with_files(node) if builder.probed else node)
     return read_files(merged(nodes)[FILE], builder.variables.environment)
 
 
@@ -183,22 +181,26 @@ def _reject_programs(node: Node) -> None:
                 raise invalid(problem, f"remove it, or {advice}", part=f"#{option.name}")
 
 
-def check_files(node: Node) -> None:
-    """Raise UsageError for an error in the files and sockets that a target names."""
-    for target in leaves(node):
-        if not HAS_UNIX_SOCKETS and (target.scheme.name == "unix" or target.has(UNIX_SOCKET)):
-            raise invalid("the gate cannot use Unix sockets on Windows", "connect to a TCP port")
-        if target.scheme.name == "file":
-            app_image.require_reachable(target.path)
-        for option in target.given_options:
-            try:
-                if option.read_files:
-                    option.read_files(target)
-                else:
-                    app_image.check_option(option, target)
-            except UsageError as error:
-                found = error.errors[0]._replace(option=option.name, part=f"#{option.name}=")
-                raise UsageError(*redacted([found], target.secrets)) from None
+def with_files(node: Node) -> Node:
+    """Return a tree after reading the files that it names. Raises UsageError, also for sockets."""
+    return map_leaves(node, _with_own_files)
+
+
+def _with_own_files(target: Target) -> Target:
+    if not HAS_UNIX_SOCKETS and (target.scheme.name == "unix" or target.has(UNIX_SOCKET)):
+        raise invalid("the gate cannot use Unix sockets on Windows", "connect to a TCP port")
+    if target.scheme.name == "file":
+        app_image.require_reachable(target.path)
+    for option in target.given_options:
+        try:
+            if option.read_files:
+                target = option.read_files(target)
+            else:
+                app_image.check_option(option, target)
+        except UsageError as error:
+            found = error.errors[0]._replace(option=option.name, part=f"#{option.name}=")
+            raise UsageError(*redacted([found], target.secrets)) from None
+    return target
 
 
 def _with_distinct_names(members: list[Node]) -> tuple[Node, ...]:

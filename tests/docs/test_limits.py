@@ -17,7 +17,8 @@ ROWS = (
     "reading.MAX_TARGETS",
     """targets.target.MAX_TARGET_LENGTH targets.syntax.reader.MAX_REFERENCES
     targets.syntax.reader.MAX_DEPTH targets.building.connections.MAX_HOSTS""",
-    "migrations.listing.MAX_ENTRIES migrations.listing.MAX_DEPTH migrations.listing.MAX_FILE_BYTES",
+    """migrations.files.listing.MAX_ENTRIES migrations.files.listing.MAX_DEPTH
+    migrations.files.listing.MAX_FILE_BYTES""",
     "stack.inputs.files.MAX_INPUT_BYTES",
     "stack.inputs.files.MAX_SEARCHED_BYTES",
     "system.files.MAX_SECRET_BYTES",

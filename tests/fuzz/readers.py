@@ -167,7 +167,8 @@ def migrations(tree: bytes) -> str:
             assert isinstance(target, Target)
             session = mock.Mock(peer="db", missing_table_hint="")
             session.list_columns.return_value = [
-                ("public", tool.table, value.split()[0], "t", "t", "t") for value in tool.values
+                ("public", tool.table, value.split()[0], "t", "t", "t")
+                for value in (*tool.values, *tool.other_columns)
             ]
             rows = files.get(f"{name}.csv", b"").decode(errors="replace").split()
             session.select.return_value = [row.split(",") for row in rows]

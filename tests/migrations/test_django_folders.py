@@ -1,14 +1,12 @@
 """The migrations that the gate finds in the folders of a Django project."""
 
+import compileall
 from pathlib import Path
 
 import pytest
 
-from service_precheck import reading
 from service_precheck.core.errors import UsageError
-from service_precheck.migrations.needed import NeededMigrations
-from service_precheck.migrations.needs import read_needs
-from service_precheck.targets.target import Target
+from tests.migrations.folders import ids, needs, write
 
 MIGRATION = "def upgrade(apps, editor): pass\nclass Migration(migrations.Migration):\n"
 
@@ -18,12 +16,6 @@ def add_app(app: Path, *migrations: str, text: str = MIGRATION) -> None:
     (app / "migrations/__init__.py").touch()
     for name in migrations:
         (app / "migrations" / name).write_text(text)
-
-
-def needs(pattern: Path, options: str = "") -> NeededMigrations:
-    target = reading.parse(f"postgresql://app@db/shop#migration-dir={pattern}{options}")
-    assert isinstance(target, Target)
-    return read_needs(target)
 
 
 @pytest.mark.parametrize("options", ["", "#migration-tool=django"])
@@ -37,14 +29,14 @@ def test_only_the_migrations_that_django_loads_count(options: str, tmp_path: Pat
     (tmp_path / "loose/migrations/__init__.py").unlink()
     (tmp_path / "__pycache__").mkdir()
     (tmp_path / "manage.py").touch()
-    assert needs(tmp_path / "*/migrations", options).ids == ("blog.0001_a", "shop.0001_a-b")
+    assert ids(tmp_path / "*/migrations", options) == ["blog.0001_a", "shop.0001_a-b"]
 
 
 def test_a_star_matches_part_of_one_visible_name(tmp_path: Path) -> None:
     """Other characters, such as a bracket, mean themselves."""
-    for app in ("[v2]/shop_a", "[v2]/shop_a/nested", "[v2]/blog", "[v2]/.shop_b", "v/shop_c"):
+    for app in ("[v2]/shop_a", "[v2]/blog", "[v2]/.shop_b", "v/shop_c"):
         add_app(tmp_path / app, "0001_a.py")
-    assert needs(tmp_path / "[v2]*/*shop*/migrations").ids == ("shop_a.0001_a",)
+    assert ids(tmp_path / "[v2]*/*shop*/migrations") == ["shop_a.0001_a"]
 
 
 @pytest.mark.parametrize(
@@ -63,7 +55,7 @@ def test_the_label(body: str, label: str, tmp_path: Path) -> None:
     """Only an attribute of an outermost class replaces the name of the app's folder."""
     add_app(tmp_path / "shop", "0001_a.py")
     (tmp_path / "shop/apps.py").write_text(f"class Config(AppConfig):\n    {body}\n")
-    assert needs(tmp_path / "shop/migrations").ids == (f"{label}.0001_a",)
+    assert ids(tmp_path / "shop/migrations") == [f"{label}.0001_a"]
 
 
 @pytest.mark.parametrize(
@@ -71,7 +63,7 @@ def test_the_label(body: str, label: str, tmp_path: Path) -> None:
     [
         ("class A(B):\n    label = 'a' + NAME", r"not a literal in .*shop/apps\.py"),
         ("class A(B):\n    label = 'a'\nclass C(B):\n    label = 'c'", "several labels"),
-        ("class A(B:\n    label = 'a'", "cannot parse"),
+        ("class A(AppConfig:\n    label = 'a'", "cannot parse"),
     ],
 )
 def test_a_label_that_the_gate_cannot_read(text: str, message: str, tmp_path: Path) -> None:
@@ -97,7 +89,8 @@ def test_a_label_that_the_gate_cannot_read(text: str, message: str, tmp_path: Pa
 def test_squashed_migrations(value: str, replaced: tuple[str, ...], tmp_path: Path) -> None:
     """A part of `replaces` would open the gate early, so the gate reads either all or nothing."""
     add_app(tmp_path / "shop", "0001_all.py", text=f"{MIGRATION}    replaces = {value}\n")
-    assert needs(tmp_path / "shop/migrations").replaced == {"shop.0001_all": replaced}
+    (migration,) = needs(tmp_path / "shop/migrations").candidates[0].migrations
+    assert migration.replaces == replaced
 
 
 @pytest.mark.parametrize(
@@ -115,3 +108,89 @@ def test_errors_in_a_pattern(pattern: str, message: str, tmp_path: Path) -> None
     add_app(tmp_path / "empty")
     with pytest.raises(UsageError, match=message):
         needs(tmp_path / pattern)
+
+
+@pytest.mark.parametrize("pattern", [".", "*/migrations"])
+def test_all_apps_of_a_project(pattern, tmp_path):
+    """Nested apps count, but not those in tests, hidden folders and installed packages."""
+    own = ("shop", "shop/reviews", "plugins/payments/paypal")
+    tests = ("tests/app", "shop/test/app")
+    installed = (".venv/a", "venv/lib/site-packages/b", "node_modules/c", "vendor/d")
+    for app in (*own, *tests, *installed):
+        add_app(tmp_path / app, "0001_a.py")
+    write(tmp_path, "vendor/d-1.0.dist-info/METADATA", "static/1_app.js", "sql/V1__a.sql")
+    assert sorted(ids(tmp_path / pattern)) == ["paypal.0001_a", "reviews.0001_a", "shop.0001_a"]
+    (note,) = needs(tmp_path / pattern).notes
+    assert "3 Django apps" in note
+
+
+@pytest.mark.parametrize("ignored", ["blog,wiki", "blog.*,wiki.0001_a", "apps/*", "apps/"])
+def test_apps_that_are_not_installed(ignored, tmp_path):
+    """One option leaves them out, by their labels, ids or folders."""
+    for app in ("shop", "apps/weblog", "apps/wiki"):
+        add_app(tmp_path / app, "0001_a.py")
+    write(tmp_path, "apps/weblog/apps.py", text="class A(AppConfig):\n    label = 'blog'")
+    assert ids(tmp_path, f"#migration-ignore={ignored}") == ["shop.0001_a"]
+    assert needs(tmp_path, f"#migration-ignore={ignored}").notes[0].endswith("1 Django app")
+
+
+def test_compiled_files(tmp_path):
+    """An image may have no sources. The gate cannot read a label there, so it does not guess."""
+    add_app(tmp_path / "shop", "0001_a.py", text=f"{MIGRATION}    pass")
+    write(tmp_path, "shop/apps.py", text="class A(AppConfig):\n    name = 'shop'")
+
+    def compile_all():
+        compileall.compile_dir(tmp_path, legacy=True, quiet=1, force=True)
+        for source in list(tmp_path.rglob("*.py")):
+            source.unlink()
+
+    compile_all()
+    assert ids(tmp_path) == ["shop.0001_a"]
+    write(tmp_path, "shop/apps.py", text="class A(AppConfig):\n    label = 'store'")
+    compile_all()
+    with pytest.raises(UsageError, match=r"label in .*apps\.pyc"):
+        needs(tmp_path)
+
+
+STORE = "class Store(AppConfig):\n    label = 'store'\n"
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"shop/__init__.py": STORE},
+        {"shop/config.py": f"{STORE}class Menu(Base):\n    label = _('Menu')"},
+        {"shop/apps/__init__.py": "from .main import Store", "shop/apps/main.py": STORE},
+        {"shop/apps.py": f"{STORE.replace('store', 'old')}class A(Store):\n    label = 'store'"},
+        {"shop/apps.py": "from .base import Store\nclass A(Store): pass", "shop/base.py": STORE},
+        {"shop/apps.py": "from core import b\nclass A(Mixin, b.Store): pass", "core/b.py": STORE},
+        {
+            "shop/apps.py": "from core import Store\nclass Store(Store): pass",
+            "core/__init__.py": "from .base import Store",
+            "core/base.py": STORE,
+        },
+    ],
+)
+def test_a_label_outside_of_apps_py(files, tmp_path):
+    """The configuration may be in another module, or inherit its label."""
+    add_app(tmp_path / "shop", "0001_a.py")
+    for name, text in files.items():
+        write(tmp_path, name, text=text)
+    assert ids(tmp_path) == ["store.0001_a"]
+
+
+@pytest.mark.parametrize(("own", "folder"), [("store", "shop"), ("shop", "shop"), ("shop", "a-b")])
+def test_the_label_in_the_dependencies(own, folder, tmp_path):
+    """The label may come from a library. The app's later migrations then show it."""
+    add_app(tmp_path / folder, "0001_a.py")
+    for name, earlier in (("0002_b", "0001_a"), ("0003_c", "0002_b")):
+        text = f"{MIGRATION}    dependencies = [('{own}', '{earlier}'), ('users', '0001_x')]"
+        write(tmp_path / folder, f"migrations/{name}.py", text=text)
+    assert ids(tmp_path)[0] == f"{own}.0001_a"
+
+
+def test_classes_that_inherit_from_each_other(tmp_path):
+    """The search for a label ends."""
+    add_app(tmp_path / "shop", "0001_a.py")
+    write(tmp_path, "shop/apps.py", text="class A(B): pass\nclass B(A): pass")
+    assert ids(tmp_path) == ["shop.0001_a"]

@@ -16,10 +16,14 @@ from service_precheck import reading
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.migrations.check import check_migrations
+from service_precheck.migrations.migration import Migration
+from service_precheck.migrations.pending import STALLED_SECONDS
 from service_precheck.migrations.tools import TOOLS
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.sql import Row
+from service_precheck.system import clock
 from service_precheck.targets.target import Target
+from tests.migrations.folders import TRUSTING, write
 
 FLYWAY = "flyway_schema_history (installed_rank, version, type, success)"
 LIQUIBASE = "DATABASECHANGELOG (ORDEREXECUTED, ID, FILENAME, AUTHOR, EXECTYPE)"
@@ -28,7 +32,14 @@ GOLANG = "schema_migrations (version, dirty)"
 RAILS = "schema_migrations (version)"
 DJANGO = "django_migrations (id, app, name)"
 ALEMBIC = "alembic_version (version_num)"
+GOOSE = "goose_db_version (id, version_id, is_applied)"
+SQLX = "_sqlx_migrations (version, success, execution_time)"
+KNEX = "knex_migrations (id, name, batch)"
+SEQUELIZE = "SequelizeMeta (name)"
 TOOL_OF = {
+    GOOSE: "goose",
+    SQLX: "sqlx",
+    KNEX: "knex",
     FLYWAY: "flyway",
     LIQUIBASE: "liquibase",
     PRISMA: "prisma",
@@ -47,7 +58,7 @@ class SqliteSession:
     def list_columns(self, schema: str, tables: Collection[str]) -> list[Row]:
         columns = "sqlite_master t, pragma_table_info(t.name) c"
         rows = self.select(f"SELECT 'main', t.name, c.name, 1, 1, 1 FROM {columns}", "")
-        return [row for row in rows if str(row[1]).lower() in tables]
+        return [row for row in rows if str(row[1]).lower() in tables or "migration" in row[1]]
 
     def quoted(self, schema: str, table: str) -> str:
         return table
@@ -60,15 +71,19 @@ class SqliteSession:
         return [tuple(None if value is None else str(value) for value in row) for row in rows]
 
 
-def verdict(options: str, tables: dict[str, str]) -> Verdict:
+def verdict(options: str, tables: dict[str, str], attempt: Attempt | None = None) -> Verdict:
     """Return the verdict on a database whose tables have these VALUES."""
     target = reading.parse(f"postgresql://app@db/shop{options}")
     assert isinstance(target, Target)
     with closing(sqlite3.connect(":memory:")) as connection:
         for table, rows in tables.items():
             connection.executescript(f"CREATE TABLE {table}; INSERT INTO {table} VALUES {rows}")
+            if table == FLYWAY:
+                for column in ("description", "script", "checksum"):
+                    connection.execute(f"ALTER TABLE flyway_schema_history ADD {column}")
         try:
-            return ready(check_migrations(target, SqliteSession(connection), Attempt(0, Shared())))
+            attempt = attempt or Attempt(0, Shared())
+            return ready(check_migrations(target, SqliteSession(connection), attempt))
         except NotReady as error:
             return error.verdict
 
@@ -84,7 +99,10 @@ def verdict_on(migration: str, table: str, rows: str) -> Verdict:
     [
         (FLYWAY, "(1, '001.10', 'SQL', 1)", "1_10.0"),
         (FLYWAY, "(1, '10', 'BASELINE', 1)", "9.5"),
-        (FLYWAY, "(1, '9', 'SQL', 1), (2, '9', 'DELETE', 1), (3, '10', 'SQL', 0)", "9"),
+        (FLYWAY, "(1, '9', 'SQL', 1), (2, '9', 'DELETE', 1), (3, '10', 'SQL', 1)", "9"),
+        (FLYWAY, "(1, '9', 'SQL', 1), (2, '9', 'DELETE', 1), (3, '9', 'SQL', 1)", "9"),
+        (GOOSE, "(1, 9, 1), (2, 9, 0), (3, 9, 1)", "009"),
+        (KNEX, "(1, '9_a.ts', 1)", "9_a.js"),
         (FLYWAY, "(3, '9', 'SQL', 1), (2, '9', 'UNDO_SQL', 1), (1, '9', 'SQL', 1)", "9"),
         (LIQUIBASE, "(1, '1', 'a.xml', 'ann', 'MARK_RAN')", "a.xml::1::ann"),
         (PRISMA, "(1, 'a', NULL, 2, 'error'), (3, 'a', 4, NULL, NULL)", "a"),
@@ -104,6 +122,10 @@ def test_succeeded(table: str, rows: str, migration: str) -> None:
         (FLYWAY, "(1, '1.10', 'SQL', 1)", "1.1", "at 1.10, needs 1.1"),
         (FLYWAY, "(0, '0', 'SCHEMA', 1)", "0", "has applied nothing"),
         (FLYWAY, "(1, '9', 'SQL', 1), (2, '9', 'UNDO_SQL', 1)", "9", "has applied nothing"),
+        (FLYWAY, "(1, '9', 'SQL', 1), (2, '9', 'DELETE', 1)", "9", "has applied nothing"),
+        (GOOSE, "(1, 0, 1), (2, 9, 1), (3, 9, 0)", "9", "has applied nothing"),
+        (SQLX, "(9, 0, 1)", "9", "9 is running or has failed"),
+        (KNEX, "(1, '9_a.js', 1)", "9_b", "at 9_a, needs 9_b"),
         (FLYWAY, "(1, '9', 'SQL_BASELINE', 0)", "8", "9 has failed"),
         (LIQUIBASE, "(1, '1', 'a.xml', 'ann', 'EXECUTED')", "b.xml::1::ann", "needs b.xml"),
         (PRISMA, "(1, 'a', NULL, NULL, NULL)", "a", "a is running"),
@@ -196,15 +218,88 @@ def test_alembic(current: str, opens_with: list[str], tmp_path: Path) -> None:
         assert found.ready == (choice in opens_with)
 
 
+def write_revisions(folder: Path, **parents: str | None) -> None:
+    for name, parent in parents.items():
+        write(folder, f"{name}.py", text=f"revision = {name!r}\ndown_revision = {parent!r}")
+
+
+@pytest.mark.parametrize(
+    ("current", "is_ready"), [("new", True), ("old1", False), ("old2", False), ("next", False)]
+)
+def test_alembic_subfolders(current, is_ready, tmp_path):
+    """They count only if the database is at one of their revisions."""
+    write_revisions(tmp_path, new=None)
+    write_revisions(tmp_path / "archive", old1=None, old2="old1")
+    write_revisions(tmp_path / "2027", next="new", last="next")
+    found = verdict(f"#migration-dir={tmp_path}{TRUSTING}", {ALEMBIC: f"('{current}')"})
+    assert found.ready == is_ready
+
+
+def test_alembic_with_a_folder_for_each_database(tmp_path):
+    """The log names the folder of the missing head, and the path to write."""
+    write_revisions(tmp_path / "postgresql", p1=None, p2="p1")
+    write_revisions(tmp_path / "sqlite", s1=None)
+    found = verdict(f"#migration-dir={tmp_path}{TRUSTING}", {ALEMBIC: "('p2')"})
+    assert f"needs s1 in {tmp_path}/sqlite" in found.seen
+    option = found.urgent_hint.rpartition(" ")[2]
+    assert option == f"#migration-dir={tmp_path}/postgresql"
+    assert verdict(option + TRUSTING, {ALEMBIC: "('p2')"}).ready
+
+
+def test_an_alembic_revision_named_env(tmp_path):
+    """Only Alembic's own `env.py` is not a revision."""
+    write_revisions(tmp_path, a=None, env="a")
+    assert "needs env" in verdict(f"#migration-dir={tmp_path}{TRUSTING}", {ALEMBIC: "('a')"}).seen
+
+
+@pytest.mark.parametrize(
+    ("tables", "expected"),
+    [
+        ({KNEX: "(1, '1_a.js', 1), (2, '2_b.js', 1)"}, "has Knex's"),
+        ({SEQUELIZE: "('1_a.js')"}, "Sequelize on db is at 1_a, needs 2_b"),
+        ({KNEX: "(1, 'other.js', 1)", SEQUELIZE: "('1_a.js'), ('2_b.js')"}, "has Sequelize's"),
+        ({KNEX: "(1, '1_a.js', 1)", SEQUELIZE: "('1_a.js'), ('2_b.js')"}, "=knex or sequelize"),
+        ({"orders (id)": "(1)"}, "has no table of Knex, Kysely or Sequelize yet"),
+        ({"migrations (id, name, batch)": "(1, '1_a.js', 1)"}, "#migration-table=main.migrations"),
+        ({"migrations (id, timestamp, name)": "(1, 1, 'A')"}, "a Job or another process"),
+    ],
+)
+def test_the_table_decides(tables, expected, tmp_path):
+    """Several tools name their files alike. A table with rows for other files does not count."""
+    write(tmp_path, "1_a.js", "2_b.js")
+    found = verdict(f"#migration-dir={tmp_path}", tables)
+    assert expected in f"{found.seen} {found.hint}"
+    assert found.ready == expected.endswith("'s")
+
+
+def test_files_that_never_run(tmp_path, monkeypatch):
+    """After some minutes without progress, the hint points to the Job, and then to the option."""
+    write(tmp_path, "1_a.js", "2_b.js", "3_c.js", "4_d.js")
+    options, attempt = f"#migration-dir={tmp_path}", Attempt(0, Shared())
+
+    def hint_at(seconds, rows):
+        monkeypatch.setattr(clock, "monotonic", lambda: seconds)
+        return verdict(options, {SEQUELIZE: rows}, attempt).urgent_hint
+
+    assert not hint_at(0, "('1_a.js')")
+    rows = "('1_a.js'), ('3_c.js')"
+    assert not hint_at(STALLED_SECONDS, rows)
+    assert not hint_at(2 * STALLED_SECONDS - 1, rows)
+    advice, _, option = hint_at(2 * STALLED_SECONDS, rows).rpartition(" ")
+    assert "the Job" in advice
+    assert option == "#migration-ignore=2_b,4_d"
+    assert verdict(options + option, {SEQUELIZE: rows}).ready
+
+
 _VALUES = st.none() | st.sampled_from(["t", "1", "0", "BASELINE", "²", "9" * 5000]) | st.text("._a")
 
 
 @pytest.mark.slow
-@given(st.lists(st.tuples(*[_VALUES] * 5)))
+@given(st.lists(st.tuples(*[_VALUES] * 7)))
 def test_nonsense_in_a_table(rows: list[Row]) -> None:
     """No value makes a history crash, or include a migration that it does not name."""
     for tool in TOOLS:
         if tool.history:
             history = tool.history(row[: len(tool.values)] for row in rows)
-            assert not history.includes(tool.example_id)
+            assert history.missing([Migration(tool.example_id, timestamp=7)])
             assert history.latest(tool.example_id) != tool.example_id

@@ -15,6 +15,7 @@ from service_precheck.migrations.tools import BY_NAME
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.sql import MAX_ALL_ROWS, Row
 from service_precheck.targets.target import Target
+from tests.migrations.folders import example_text
 
 URL = "postgresql://app@db/shop"
 RAILS = "#migration-tool=rails#migration=7"
@@ -29,9 +30,9 @@ def folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for name, tool in (*BY_NAME.items(), ("PATH", BY_NAME["alembic"])):
         file = Path(name, tool.example_file or "README")
         file.parent.mkdir(parents=True)
-        file.write_text("revision = 'a'")
+        file.write_text(example_text(tool))
     # Django reads only packages.
-    Path("django", "__init__.py").touch()
+    Path("django/shop/migrations/__init__.py").touch()
 
 
 def parse(text: str) -> Target:
@@ -94,11 +95,10 @@ def test_each_combination_of_options(address: str, tool: str) -> None:
     [
         "#migration-dir=flyway#migration=V2",
         "#migration-dir=flyway#on-unknown-revision=ready",
-        "#migration-dir=.",
     ],
 )
 def test_errors_that_the_files_show(address: str, options: str) -> None:
-    """The same holds if the gate takes the tool from a folder, or finds several tools there."""
+    """The same holds if the gate takes the tool from a folder."""
     (hint,) = hints_for(address + options)
     assert_accepted(address, options, [hint])
 

@@ -7,49 +7,40 @@ import pytest
 
 from service_precheck import reading
 from service_precheck.core.errors import UsageError
-from service_precheck.migrations.listing import MAX_DEPTH
-from service_precheck.migrations.needed import NeededMigrations
+from service_precheck.migrations.files.listing import MAX_DEPTH
 from service_precheck.migrations.needs import (
     MIGRATION_TABLE,
-    read_needs,
 )
 from service_precheck.migrations.tools import DJANGO, TOOLS, MigrationTool
 from service_precheck.targets.target import Target
-
-DATABASE = "postgresql://app@db/shop"
-TRUSTING = "#on-unknown-revision=ready"
-
-
-def write(folder: Path, *paths: str, text: str = "") -> None:
-    for path in paths:
-        (folder / path).parent.mkdir(parents=True, exist_ok=True)
-        (folder / path).write_text(text)
-
-
-def needs(folder: Path, options: str = "") -> NeededMigrations:
-    """Parse a target as the gate does, and return its needs."""
-    (target,) = reading.parse_all([(f"{DATABASE}#migration-dir={folder}{options}", "")]).members
-    assert isinstance(target, Target)
-    return read_needs(target)
+from tests.migrations.folders import DATABASE, TRUSTING, example_text, heads, ids, needs, write
 
 
 @pytest.mark.parametrize(
-    ("files", "ids"),
+    ("tool", "files", "expected"),
     [
-        ("V10__b.sql V9__a.SQL 2026/V9_1__c.sql V11.sql", "9 9_1 10 11"),
-        ("V1__a.sql U2__b.sql R__view.sql afterMigrate.sql V3__c.sql.bak .old/V4__d.sql", "1"),
-        ("V1__A.class V1__A$1.class V2__b.sql V2__b.sql.conf", "1 2"),
-        ("V1__a.sql B5__all.sql", "1"),
-        ("B3__all.sql B5__all.sql", "5"),
-        ("0_init/migration.sql 1_b/migration.sql 2_c/down.sql migration_lock.toml", "0_init 1_b"),
-        ("10_b.up.sql 9_a.up.sql 11_c.down.sql seeds/12_d.up.sql embed.go", "9 10"),
-        ("001_a.rb old/2_b.active_storage.rb helper.rb", "001 2"),
+        ("Flyway", "V10__b.sql V9__a.SQL 2026/V9_1__c.sql V11.sql V12__d.pgsql", "9 9_1 10 11 12"),
+        ("Flyway", "V1__a.sql U2__b.sql afterMigrate.sql V3__c.sql.bak .old/V4__d.sql", "1"),
+        ("Flyway", "R__view.sql V1__a.sql V2__readme.md V3_c.sql", "1 R__view"),
+        ("Flyway", "V1__A.class V1__A$1.class V2__b.sql V2__b.sql.conf V3_1_C.class", "1 2 3_1"),
+        ("Flyway", "V1__a.sql B5__all.sql", "1"),
+        ("Flyway", "B3__all.sql B5__all.sql", "5"),
+        ("Prisma", "0_a/migration.sql 1_b/migration.sql 2_c/down.sql lock.toml", "0_a 1_b"),
+        ("Drizzle", "1_a/migration.sql 1_a/snapshot.json", "1_a"),
+        ("golang-migrate", "10_b.up.sql 9_a.up.sql 11_c.down.sql seeds/12_d.up.sql a.go", "9 10"),
+        ("Rails", "001_a.rb old/2_b.active_storage.rb helper.rb", "001 2"),
+        ("Knex", "1_a.js 1_a.js.map 1_a.d.ts 2_b.cjs 2_b.test.js utils/3_c.js index.js", "1_a 2_b"),
+        ("Kysely", "1_a.ts 1_a.js 2_b.mjs 2_b.d.mts 3_c.spec.ts README.md", "1_a 2_b"),
+        ("goose", "1_a.sql 2_b.go 2_b_test.go 3_c_test.go embed.go", "1 2"),
+        ("dbmate", "001_a.sql 2.sql schema.sql", "001 2"),
+        ("sqlx", "1_a.sql 2_b.up.sql 2_b.down.sql 3_c.down.sql", "1 2"),
+        ("Laravel", "2026_01_a.php index.php tenant/2026_02_b.php", "2026_01_a"),
     ],
 )
-def test_only_versioned_forward_migrations_count(files: str, ids: str, tmp_path: Path) -> None:
+def test_only_versioned_forward_migrations_count(tool, files, expected, tmp_path):
     """The gate requires the files that the tool would apply, in the tool's order."""
     write(tmp_path, *files.split())
-    assert needs(tmp_path).ids == tuple(ids.split())
+    assert ids(tmp_path, tool=tool) == expected.split()
 
 
 @pytest.mark.parametrize(
@@ -58,19 +49,20 @@ def test_only_versioned_forward_migrations_count(files: str, ids: str, tmp_path:
     ids=lambda tool: tool.name,
 )
 def test_the_files_show_the_tool(tool: MigrationTool, tmp_path: Path) -> None:
-    """The documented file of each tool matches only that tool, also in a ConfigMap's volume."""
-    write(tmp_path / "..2026_01_31", tool.example_file, text="revision = 'a'")
+    """The documented file of each tool matches that tool, also in a ConfigMap's volume."""
+    write(tmp_path / "..2026_01_31", tool.example_file, text=example_text(tool))
     (tmp_path / "..data").symlink_to("..2026_01_31")
     top = tool.example_file.partition("/")[0]
     (tmp_path / top).symlink_to(f"..data/{top}")
-    assert needs(tmp_path, "" if tool.history else TRUSTING).tool is tool
+    candidates = needs(tmp_path, "" if tool.history else TRUSTING).candidates
+    assert tool in [candidate.tool for candidate in candidates]
 
 
 def test_folders_and_ids_add_up(tmp_path: Path) -> None:
     """An application may have several folders, and migrations that only its code contains."""
     write(tmp_path, "common/V1__a.sql", "vendor/V2__b.sql")
-    found = needs(tmp_path / "common", f"#migration-dir={tmp_path}/vendor#migration=3")
-    assert sorted(found.ids) == ["1", "2", "3"]
+    found = ids(tmp_path / "common", f"#migration-dir={tmp_path}/vendor#migration=3")
+    assert sorted(found) == ["1", "2", "3"]
 
 
 def test_alembic_files_are_not_executed(tmp_path: Path) -> None:
@@ -88,9 +80,8 @@ down_revision: Union[str, Sequence[str], None] = (
 depends_on: str | None = "reports"
 """
     write(tmp_path, "versions/d.py", text=merge)
-    revisions = needs(tmp_path, TRUSTING).revisions
-    assert revisions.missing([]) == {"a", "b", "c", "d"}
-    assert revisions.missing(["d"]) == set()
+    revisions = needs(tmp_path, TRUSTING).candidates[0].revisions
+    assert revisions.required([]) == revisions.applied(["d"]) == {"a", "b", "c", "d"}
     assert not (tmp_path / "ran").exists()
 
 
@@ -99,9 +90,11 @@ depends_on: str | None = "reports"
     [
         ("", "", "", "is empty"),
         (".keep lost+found/V1__a.sql", "", "", "is empty"),
-        ("0001_initial.py R__view.sql", "", "", "contains no migrations"),
+        ("0001_initial.py view.sql", "", "", "contains no migrations"),
         ("V1__a.sql", "", "#migration-tool=rails", "contains no migrations of Rails"),
-        ("V1__a.sql 1_a.rb", "", "", "#migration-tool=flyway"),
+        ("V1__a.sql", "", "#migration-ignore=*", "check #migration-ignore="),
+        ("V1__a.sql", "", "#migration-ignore=1", "leaves no migration"),
+        ("meta/_journal.json", '{"entries": [{}]}', "", "not a journal of Drizzle"),
         ("V1__a.sql", "", "#migration=V2", "not an id of Flyway"),
         ("V1__a.sql", "", TRUSTING, "has no effect"),
         ("a.py", "revision = 'a'", "", "add #on-unknown-revision=ready"),
@@ -154,7 +147,7 @@ def test_other_python_files(tmp_path: Path) -> None:
     write(tmp_path, "versions/a.py", text="revision = 'a'")
     write(tmp_path, "env.py", "versions/__init__.py", text="revision = 'ignored'")
     write(tmp_path, "helpers.py", "versions/shared/helpers.py", "versions/README")
-    assert needs(tmp_path, TRUSTING).revisions.heads() == {"a"}
+    assert heads(tmp_path) == ["a"]
     write(tmp_path, "versions/helpers.py")
     with pytest.raises(UsageError, match=r"no revision in .*versions/helpers\.py"):
         needs(tmp_path, TRUSTING)
@@ -175,14 +168,14 @@ def upgrade(
     revision = 'local'
 """
     write(tmp_path, "a.py", text=text)
-    assert needs(tmp_path, TRUSTING).revisions.heads() == {"a"}
+    assert heads(tmp_path) == ["a"]
 
 
 def test_computed_labels(tmp_path: Path) -> None:
     """A label that is not a literal is an error only if another revision may refer to it."""
     write(tmp_path, "a.py", text="revision = 'a'\nbranch_labels = (names.REPORTS,)")
     write(tmp_path, "b.py", text="revision = 'b'\ndepends_on = 'a'")
-    assert needs(tmp_path, TRUSTING).revisions.heads() == {"b"}
+    assert heads(tmp_path) == ["b"]
     write(tmp_path, "c.py", text="revision = 'c'\ndepends_on = 'reports'")
     with pytest.raises(UsageError, match="branch_labels is not a literal"):
         needs(tmp_path, TRUSTING)
@@ -192,7 +185,7 @@ def test_deep_folders(tmp_path: Path) -> None:
     """A link to the folder itself does no harm. A limit on the depth protects Python's stack."""
     write(tmp_path, "1_a.up.sql")
     (tmp_path / "current").symlink_to(".")
-    assert needs(tmp_path).ids == ("1",)
+    assert ids(tmp_path) == ["1"]
     write(tmp_path, "x/" * (MAX_DEPTH + 1) + "README")
     with pytest.raises(UsageError, match="levels"):
         needs(tmp_path)
@@ -245,6 +238,7 @@ def test_the_folder_of_another_machine_is_not_read() -> None:
             f"{DATABASE}#migration=42",
             "needs #migration-tool=.*guides/migrations",
         ),
+        (f"{DATABASE}#migration-ignore=a", "has no effect without #migration-dir="),
         (f"{DATABASE}#migration=1{TRUSTING}", "does not work with Alembic"),
         (f"{DATABASE}#migration=a#migration-tool=alembic", "does not work with Alembic"),
         (
@@ -281,3 +275,9 @@ def test_a_url_without_a_login(option: str) -> None:
     with pytest.raises(UsageError, match="#user=") as caught:
         reading.parse(f"jdbc:mysql://db/shop#{option}")
     assert "needs a database" not in str(caught.value)
+
+
+def test_the_search_path_of_rails():
+    """Rails keeps its table in that schema."""
+    rails = reading.parse(f"{DATABASE}?schema_search_path=shop")
+    assert rails == reading.parse(f"{DATABASE}?search_path=shop")

@@ -11,6 +11,7 @@ import pytest
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.reading import parse_all
 from service_precheck.targets import app_image
+from tests.migrations.folders import ids
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="pods do not run on Windows")
 
@@ -80,14 +81,13 @@ def test_links(image: Path, tmp_path: Path, form: str) -> None:
 
 
 @pytest.mark.parametrize("pattern", ["app/sql", "app/sql/*"])
-def test_a_link_that_hides_migrations(image: Path, pattern: str) -> None:
-    """If the gate skipped it, it would not wait for the migrations in that folder."""
+def test_a_link_below_the_folder(image: Path, pattern: str) -> None:
+    """The gate follows it within the image, and waits for the migrations there."""
     (image / "store").mkdir()
+    (image / "store/V7__notes.sql").touch()
     (image / "current").symlink_to("/store")
     (image / "app/sql/more").symlink_to("/current")
-    error = error_in(f"{DIR}PATH", image / pattern)
-    assert f"{image}/app/sql/more leads out" in error.problem
-    assert error.correction.endswith(f"name {image}/store")
+    assert "7" in ids(image / pattern)
 
 
 def test_links_that_hide_nothing(image: Path) -> None:
@@ -105,8 +105,8 @@ def test_a_link_beside_the_matching_folders(image: Path) -> None:
     (image / "loop").symlink_to("loop")
     parse(f"{DIR}PATH", image / "*/sql")
     (image / "data/sql").mkdir()
-    error = error_in(f"{DIR}PATH", image / "*/sql")
-    assert error.correction.endswith(f"name {image}/data/sql")
+    (image / "data/sql/V7__notes.sql").touch()
+    assert "7" in ids(image / "*/sql")
 
 
 @pytest.mark.parametrize(

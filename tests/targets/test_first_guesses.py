@@ -108,7 +108,7 @@ mongodb://db#readonly                   #role=secondary?
 db:5432#required                        only auto needs it
 postgresql://db#required                only auto needs it
 auto#primary                            env(NAME)#role=primary
-mysql://a@db/x#migration-tool=knex      #column=TABLE.COLUMN or #query=SQL
+mysql://a@db/x#migration-tool=phinx     #column=TABLE.COLUMN or #query=SQL
 """
 
 

@@ -1,6 +1,11 @@
 """Has the database had the migrations that the application needs? For PostgreSQL and MySQL.
 
-`tools` lists the migration tools. `needs` takes the required migrations from a target and from
-the application's files, which `folders` reads with the help of `listing`, `django` and `alembic`.
-`tables` finds the tool's table, `histories` interprets its rows, and `check` returns the verdict.
+One rule covers most tools: each migration file must have its row in the tool's table.
+
+1. `tools` has one row of data for each tool.
+2. At the start, `needs` reads a target's options, and `files` reads its folders. Several tools name
+   their files alike, so the result in `needed` has a candidate for each tool that fits.
+3. In each attempt, `tables` reads the candidates' tables that exist.
+4. `histories` interprets the rows, and `check` returns the verdict. Alembic keeps no history, so
+   `revisions` does both for it.
 """

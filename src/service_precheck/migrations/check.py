@@ -4,81 +4,116 @@ Later migrations do not matter, even if they are running or have failed. So an o
 can start during an upgrade, and after a rollback.
 """
 
-from collections.abc import Sequence
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.core.text import listed
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.sql import WHO_MIGRATES
+from service_precheck.targets.options.schema import MIGRATION
 from service_precheck.targets.target import Target
 
 from .histories import History, Progress
 from .needed import NeededMigrations
 from .needs import read_needs
-from .tables import SqlSession, read_table
-from .tools import MigrationTool
-
-
-class _Remembered:
-    """The needs that an earlier attempt has read."""
-
-    needs: NeededMigrations | None = None
+from .pending import Pending, Stall, behind, first_of, ignoring
+from .revisions import check_revisions
+from .tables import Recorded, SqlSession, read_tables
 
 
 def check_migrations(target: Target, session: SqlSession, attempt: Attempt) -> str:
     """Check that the target's migrations have succeeded, and describe this. Raises NotReady."""
-    needs = _needs(target, attempt)
-    tool, rows = needs.tool, read_table(session, needs)
-    subject = f"{tool.name} on {session.peer}"
-    if tool.history is None:
-        return _check_revisions(subject, [name for (name,) in rows if name], needs)
-    return _check_history(subject, tool, tool.history(rows), needs)
+    needs = _needs(target)
+    table = _in_use(read_tables(session, needs), session.peer)
+    candidate = table.candidate
+    subject = f"{candidate.tool.name} on {session.peer}"
+    if candidate.revisions:
+        current = [name for (name,) in table.rows if name]
+        result = check_revisions(
+            subject, current, candidate.revisions, trusts_unknown=needs.trusts_unknown
+        )
+    else:
+        result = _check_history(subject, table, target)
+    if isinstance(result, str):
+        return result
+    raise NotReady(attempt.state(Stall).verdict(result))
 
 
-def _needs(target: Target, attempt: Attempt) -> NeededMigrations:
+def _needs(target: Target) -> NeededMigrations:
     """Return the needs. They stay as they were, even if a later release replaces the files."""
-    remembered = attempt.state(_Remembered)
-    if remembered.needs is None:
-        try:
-            remembered.needs = read_needs(target)
-        except UsageError as error:
-            found = error.errors[0]
-            raise blocked(Cause.LOCAL, found.problem, found.correction) from error
-    return remembered.needs
+    if isinstance(target.from_files, NeededMigrations):
+        return target.from_files
+    try:
+        return read_needs(target)
+    except UsageError as error:
+        found = error.errors[0]
+        raise blocked(Cause.LOCAL, found.problem, found.correction) from error
 
 
-def _check_history(
-    subject: str, tool: MigrationTool, history: History, needs: NeededMigrations
-) -> str:
-    skipped = set(filter(history.is_beyond, needs.baselines))
-    # Django records a squashed migration only at the end of the next `migrate`.
-    for squashed, originals in needs.replaced.items():
-        if originals and all(map(history.includes, originals)):
-            skipped.add(squashed)
-    missing = [name for name in needs.ids if name not in skipped and not history.includes(name)]
+def _history(table: Recorded) -> History:
+    assert table.candidate.tool.history
+    return table.candidate.tool.history(table.rows)
+
+
+def _in_use(tables: list[Recorded], peer: str) -> Recorded:
+    """Return the table that counts. Raises NotReady if that is in doubt.
+
+    A database may keep the table of an earlier tool, or of another application.
+    """
+    related = list(filter(_has_any, tables)) if len(tables) > 1 else []
+    if len(related) > 1 and not all(map(_has_all, related)):
+        names = [table.candidate.tool.name for table in related]
+        seen = f"{peer} has tables of {listed(names)}, and not all migrations in each"
+        hint = f"write #migration-tool={' or '.join(names).lower()}"
+        raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+    return (related or tables)[0]
+
+
+def _has_any(table: Recorded) -> bool:
+    """Return True if a table has a row for one of the files."""
+    if table.candidate.revisions:
+        return bool(table.rows)
+    needed = table.candidate.migrations
+    return len(_history(table).missing(needed)) < len(needed)
+
+
+def _has_all(table: Recorded) -> bool:
+    return not table.candidate.revisions and not _history(table).missing(table.candidate.migrations)
+
+
+def _check_history(subject: str, table: Recorded, target: Target) -> str | Pending:
+    """Describe the database if it has all migrations, or return the missing. Raises NotReady."""
+    tool, needed, history = table.candidate.tool, table.candidate.migrations, _history(table)
+    pending = history.missing(needed)
+    missing = [migration.id for migration in pending]
     if not missing:
-        return f"has {tool.name}'s migration {_listed(needs.ids[::-1])}"
-    if app := printable(history.skipped_app(missing[0]), 100):
-        seen = f"{subject} has applied nothing for the app {app}, needs {_listed(missing)}"
-        hint = f"{WHO_MIGRATES}; if {app} is not in INSTALLED_APPS, do not wait for that app"
-        raise blocked(Cause.MIGRATION_PENDING, seen, hint)
-    seen = _behind(subject, history.latest(missing[0]), missing)
-    full_id = _full_id(missing[0], history)
-    if full_id and not history.unfinished:
+        return f"has {tool.name}'s migration {first_of([each.id for each in reversed(needed)])}"
+    seen = behind(subject, history.latest(missing[0]), missing)
+    if history.unfinished:
+        name, progress = list(history.unfinished.items())[-1]
+        seen += f": {printable(name, 100)} {progress.value}"
+        # A failure is not final, because people repair migrations.
+        if progress is Progress.FAILED:
+            hint = f"read the migration's log, then {tool.repair}"
+            raise NotReady(Verdict(Cause.MIGRATION_FAILED, seen, hint, urgent=True))
+        hint = f"read the migration's log; only if it has stopped, {tool.repair}"
+        raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+    if missing[0] in target[MIGRATION] and (full_id := _full_id(missing[0], history)):
         hint = f"if you mean a migration that has succeeded, write #migration={full_id}"
         raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
-    if not history.unfinished:
-        raise blocked(Cause.MIGRATION_PENDING, seen, WHO_MIGRATES)
-    name, progress = list(history.unfinished.items())[-1]
-    seen += f": {printable(name, 100)} {progress.value}"
-    # A failure is not final, because people repair migrations.
-    if progress is Progress.FAILED:
-        hint = f"read the migration's log, then {tool.repair}"
-        raise NotReady(Verdict(Cause.MIGRATION_FAILED, seen, hint, urgent=True))
-    hint = f"read the migration's log; only if it has stopped, {tool.repair}"
-    raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+    if history.skips(pending[0]):
+        hint = (
+            f"{tool.name} never runs it, because a later one has run first; generate it again, or "
+            f"if the database has its changes, add {ignoring(missing[:1])}"
+        )
+        raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+    if app := printable(history.skipped_app(missing[0]), 100):
+        seen = f"{subject} has applied nothing for the app {app}, needs {first_of(missing)}"
+    if len(missing) == len(needed):
+        return Pending(seen)
+    of_files = (name for name in missing if name not in target[MIGRATION])
+    patterns = dict.fromkeys(history.skipped_app(name) or name for name in of_files)
+    return Pending(seen, tuple(patterns))
 
 
 def _full_id(short_id: str, history: History) -> str:
@@ -87,39 +122,3 @@ def _full_id(short_id: str, history: History) -> str:
         if name.startswith(f"{short_id}_") or name.endswith(f"/{short_id}"):
             return printable(name, 200)
     return ""
-
-
-def _check_revisions(subject: str, current: list[str], needs: NeededMigrations) -> str:
-    revisions = needs.revisions
-    missing = revisions.missing(current)
-    if not missing:
-        return f"has Alembic's revision {_listed(sorted(revisions.heads()))}"
-    unknown = revisions.unknown(current)
-    # A revision's row disappears when its child runs. So this is certain, whatever else is unknown.
-    is_behind = not missing.isdisjoint(revisions.children(current))
-    if is_behind or not unknown:
-        heads = sorted(missing & revisions.heads())
-        seen = _behind(subject, " and ".join(current), heads)
-        raise blocked(Cause.MIGRATION_PENDING, seen, WHO_MIGRATES)
-    if needs.trusts_unknown:
-        return f"has Alembic's revision {_listed(unknown)}, which has no file and counts as newer"
-    seen = f"{subject} is at {_listed(unknown)}, which is not in the migration files"
-    hint = (
-        "if this revision is newer than the files, write #on-unknown-revision=ready. The gate then "
-        "no longer notices a database that is on another branch, or behind a squashed history"
-    )
-    raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
-
-
-def _behind(subject: str, latest: str, missing: Sequence[str]) -> str:
-    if not latest:
-        return f"{subject} has applied nothing, needs {_listed(missing)}"
-    return f"{subject} is at {printable(latest, 100)}, needs {_listed(missing)}"
-
-
-def _listed(ids: Sequence[str]) -> str:
-    """Return the first id, and count the others."""
-    first = printable(ids[0], 100)
-    if len(ids) == 1:
-        return first
-    return f"{first} and {len(ids) - 1} more"

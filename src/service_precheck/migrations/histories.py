@@ -3,14 +3,17 @@
 
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from enum import Enum
 
 from service_precheck.net.sql import Row, is_true
 
+from .migration import Kind, Migration
+
 # Flyway accepts underscores in place of dots.
 VERSION = re.compile(r"[0-9]{1,50}(?:[._][0-9]{1,50})*")
 NUMBER = re.compile("[0-9]{1,50}")
+SCRIPT_SUFFIXES = ("js", "cjs", "mjs", "ts", "cts", "mts", "coffee")
 
 
 class Progress(Enum):
@@ -43,8 +46,12 @@ class History(ABC):
         """Return True if a migration has succeeded. Its id must be valid for the tool."""
         return migration in self.applied
 
-    def is_beyond(self, baseline: str) -> bool:
-        """Return True if a migration that follows a baseline file has succeeded."""
+    def missing(self, needed: Sequence[Migration]) -> list[Migration]:
+        """Return those of an application's migrations that the tool has yet to complete."""
+        return [migration for migration in needed if not self.includes(migration.id)]
+
+    def skips(self, migration: Migration) -> bool:
+        """Return True if the tool will never run a `missing` migration, because it is too old."""
         return False
 
     def latest(self, needed: str) -> str:
@@ -56,6 +63,77 @@ class History(ABC):
         return ""
 
 
+class NamedHistory(History):
+    """The tool adds a row after each migration, and deletes it after a rollback.
+
+    The last value of a row is the name of a file or a class. A script has the suffix `.ts` in the
+    source and `.js` in the image, so these do not count.
+    """
+
+    def add(self, row: list[str]) -> None:
+        self.applied[_without_suffixes(row[-1])] = None
+
+    def includes(self, migration: str) -> bool:
+        return _without_suffixes(migration) in self.applied
+
+
+def _without_suffixes(name: str) -> str:
+    parts = name.split(".")
+    while len(parts) > 1 and parts[-1] in SCRIPT_SUFFIXES:
+        parts.pop()
+    return ".".join(parts)
+
+
+class NumberedHistory(History):
+    """Like NamedHistory, but a row has only the number at the start of the file's name."""
+
+    def add(self, row: list[str]) -> None:
+        (name,) = row
+        self._record(name, has_succeeded=True)
+
+    def _record(self, name: str, *, has_succeeded: bool) -> None:
+        if not NUMBER.fullmatch(name):
+            return
+        if has_succeeded:
+            self.applied[str(int(name))] = None
+        else:
+            self.applied.pop(str(int(name)), None)
+
+    def includes(self, migration: str) -> bool:
+        return str(int(migration)) in self.applied
+
+    def latest(self, needed: str) -> str:
+        return max(self.applied, key=int, default="")
+
+
+class GooseHistory(NumberedHistory):
+    """goose starts with a row for version 0. Its older releases add a row after a rollback."""
+
+    def add(self, row: list[str]) -> None:
+        _, name, is_applied = row
+        self._record(name, has_succeeded=is_true(is_applied) and name != "0")
+
+
+class SqlxHistory(NumberedHistory):
+    """In MySQL, sqlx adds the row first, and marks it when the migration has succeeded."""
+
+    def add(self, row: list[str]) -> None:
+        name, has_succeeded = row
+        self._record(name, has_succeeded=is_true(has_succeeded))
+        if not is_true(has_succeeded):
+            self.unfinished[name] = Progress.RUNNING_OR_FAILED
+
+
+class OldDrizzleHistory(NumberedHistory):
+    """Before 1.0, Drizzle stores a migration's timestamp, and runs only those after the latest."""
+
+    def missing(self, needed: Sequence[Migration]) -> list[Migration]:
+        return [migration for migration in needed if str(migration.timestamp) not in self.applied]
+
+    def skips(self, migration: Migration) -> bool:
+        return any(int(timestamp) > migration.timestamp for timestamp in self.applied)
+
+
 def version_of(text: str) -> tuple[int, ...]:
     """Return the numbers in a VERSION. As in Flyway, 1.1, 001_1 and 1.1.0 are the same."""
     numbers = [int(part) for part in re.split("[._]", text)]
@@ -65,39 +143,78 @@ def version_of(text: str) -> tuple[int, ...]:
 
 
 class FlywayHistory(History):
-    """Flyway adds a row after each step. A baseline stands for all versions up to its own."""
+    """Flyway adds a row after each step. A baseline stands for all versions up to its own.
+
+    A later release may change a repeatable migration, or delete a file, which `repair` then marks.
+    Neither may block an older version. So both count only if the table has no later version than
+    the application's files.
+    """
 
     def __init__(self, rows: Iterable[Row]) -> None:
         self._versions: dict[tuple[int, ...], str] = {}
+        self._deleted: set[tuple[int, ...]] = set()
         self._baseline: tuple[int, ...] | None = None
+        # The names and the versions of the classes that have run.
+        self._classes: set[str | tuple[int, ...]] = set()
+        # Each checksum with which a repeatable migration has run, by its description.
+        self._checksums: dict[str, set[str]] = {}
         super().__init__(rows)
 
     def add(self, row: list[str]) -> None:
-        _, name, kind, has_succeeded = row
-        # Repeatable migrations have no version. DELETE only notes that a file is gone.
-        if not VERSION.fullmatch(name) or kind in ("SCHEMA", "DELETE"):
+        _, name, kind, has_succeeded, description, script, checksum = row
+        if kind == "SCHEMA" or (name and not VERSION.fullmatch(name)):
             return
-        version = version_of(name)
-        self._versions.pop(version, None)
-        self.unfinished.pop(name, None)
+        self.unfinished.pop(name or description, None)
         if not is_true(has_succeeded):
-            self.unfinished[name] = Progress.FAILED
-        elif not kind.startswith("UNDO"):
-            self._versions[version] = name
-            if kind.endswith("BASELINE"):
-                self._baseline = version
+            self.unfinished[name or description] = Progress.FAILED
+        if name:
+            self._add_version(name, kind, script, has_succeeded=is_true(has_succeeded))
+        elif is_true(has_succeeded) and kind != "DELETE":
+            self._checksums.setdefault(description, set()).add(checksum)
 
-    def includes(self, migration: str) -> bool:
-        version = version_of(migration)
+    def _add_version(self, name: str, kind: str, script: str, *, has_succeeded: bool) -> None:
+        version = version_of(name)
+        if kind == "DELETE":
+            self._deleted.add(version)
+            return
+        self._deleted.discard(version)
+        self._versions.pop(version, None)
+        if not has_succeeded or kind.startswith("UNDO"):
+            return
+        self._versions[version] = name
+        if kind.endswith("BASELINE"):
+            self._baseline = version
+        elif kind != "SQL":
+            self._classes |= {script.rpartition(".")[2], version}
+
+    def missing(self, needed: Sequence[Migration]) -> list[Migration]:
+        once = (each for each in needed if each.kind is not Kind.AFTER_EACH_CHANGE)
+        newest = max((version_of(migration.id) for migration in once), default=None)
+        is_ahead = newest is not None and any(version > newest for version in self._versions)
+        return [migration for migration in needed if not self._has(migration, is_ahead=is_ahead)]
+
+    def _has(self, migration: Migration, *, is_ahead: bool) -> bool:
+        if migration.kind is Kind.AFTER_EACH_CHANGE:
+            description = migration.id.removeprefix("R__").replace("_", " ")
+            checksums = self._checksums.get(description, set())
+            if is_ahead or migration.checksum is None:
+                return bool(checksums)
+            return str(migration.checksum) in checksums
+        version = version_of(migration.id)
         if self._baseline is not None and version <= self._baseline:
             return True
+        if migration.kind is Kind.IN_A_NEW_DATABASE and is_ahead:
+            return True
+        if version in self._deleted and not is_ahead:
+            return False
+        # A class may state another version than its name shows, and leave that one to an SQL file.
+        if migration.java_class:
+            return not self._classes.isdisjoint({migration.java_class, version})
         return version in self._versions
 
-    def is_beyond(self, baseline: str) -> bool:
-        return any(version > version_of(baseline) for version in self._versions)
-
     def latest(self, needed: str) -> str:
-        return max(self._versions.values(), key=version_of, default="")
+        present = (name for version, name in self._versions.items() if version not in self._deleted)
+        return max(present, key=version_of, default="")
 
 
 class LiquibaseHistory(History):
@@ -155,27 +272,20 @@ class GolangMigrateHistory(History):
         return self._latest
 
 
-class RailsHistory(History):
-    """Rails adds a row after each migration. An older one may come later, from another branch."""
-
-    def add(self, row: list[str]) -> None:
-        (name,) = row
-        if NUMBER.fullmatch(name):
-            self.applied[str(int(name))] = None
-
-    def includes(self, migration: str) -> bool:
-        return str(int(migration)) in self.applied
-
-    def latest(self, needed: str) -> str:
-        return max(self.applied, key=int, default="")
-
-
 class DjangoHistory(History):
     """Django adds a row after each migration, and for each one that a squashed one replaces."""
 
     def add(self, row: list[str]) -> None:
         _, app, name = row
         self.applied[f"{app}.{name}"] = None
+
+    def missing(self, needed: Sequence[Migration]) -> list[Migration]:
+        # Django records a squashed migration only at the end of the next `migrate`.
+        return [
+            migration
+            for migration in super().missing(needed)
+            if not migration.replaces or not all(map(self.includes, migration.replaces))
+        ]
 
     def latest(self, needed: str) -> str:
         app = needed.partition(".")[0]

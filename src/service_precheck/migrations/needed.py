@@ -2,25 +2,33 @@
 
 from typing import NamedTuple
 
-from .alembic import Revisions
+from .migration import Migration
+from .revision_graph import Revisions
 from .tools import MigrationTool
+
+
+class Candidate(NamedTuple):
+    """What must have succeeded if the application uses this tool.
+
+    migrations: the oldest comes first. Alembic has `revisions` instead.
+    """
+
+    tool: MigrationTool
+    migrations: tuple[Migration, ...] = ()
+    revisions: Revisions | None = None
 
 
 class NeededMigrations(NamedTuple):
     """The migrations that must have succeeded.
 
+    candidates: one for each tool whose files look like the application's, in the order of TOOLS.
     schema, table: where the history is, or "" for the default.
-    ids, revisions: the migrations. Only Alembic has revisions, and it has no ids.
-    baselines: those of the `ids` that an older database skips.
-    replaced: the ids that a squashed migration replaces, by its own id.
     trusts_unknown: True if a revision without a file counts as later.
+    notes: sentences about the folders, for the start of the log.
     """
 
-    tool: MigrationTool
+    candidates: tuple[Candidate, ...]
     schema: str
     table: str
-    ids: tuple[str, ...]
-    revisions: Revisions
-    baselines: tuple[str, ...]
-    replaced: dict[str, tuple[str, ...]]
     trusts_unknown: bool
+    notes: tuple[str, ...]

@@ -9,12 +9,12 @@ from service_precheck.core.project import documentation
 from service_precheck.targets.option import Option
 from service_precheck.targets.options.schema import MIGRATION, MIGRATION_DIR
 from service_precheck.targets.target import Target
-from service_precheck.targets.values import ValueKind, choice
+from service_precheck.targets.values import LINE, ValueKind, choice
 
-from .tools import BY_NAME, MigrationTool
+from .migration import Migration
+from .tools import BY_NAME, TOOLS, MigrationTool
 
 if TYPE_CHECKING:
-    from .alembic import Revision
     from .needed import NeededMigrations
 
 TABLE_PATTERN = re.compile(r"([\w$-]+\.)?[\w$-]+")
@@ -36,39 +36,40 @@ def with_migration_table(target: Target, table: str) -> Target:
     return target.with_default(MIGRATION_TABLE, table) if waits_for_migrations(target) else target
 
 
+def with_needs(target: Target) -> Target:
+    """Return a target with what its folders require. Raises UsageError."""
+    needs = read_needs(target)
+    return target.replace(from_files=needs, notes=(*target.notes, *needs.notes))
+
+
 def read_needs(target: Target) -> NeededMigrations:
     """Return what a target and its folders require. Raises UsageError."""
-    from .alembic import Revisions  # noqa: PLC0415 loads ast
-    from .folders import read_folders  # noqa: PLC0415 loads pathlib
-    from .needed import NeededMigrations  # noqa: PLC0415
+    # Most targets have no migrations, and these modules slow the start.
+    from .files.folders import read_all  # noqa: PLC0415
+    from .needed import Candidate, NeededMigrations  # noqa: PLC0415
+    from .revision_graph import Revisions  # noqa: PLC0415
 
-    tool = BY_NAME.get(target[MIGRATION_TOOL])
-    ids = list(target[MIGRATION])
-    revisions: list[Revision] = []
-    baselines: list[str] = []
-    replaced: dict[str, tuple[str, ...]] = {}
-    for pattern in target[MIGRATION_DIR]:
-        for files in read_folders(pattern, tool):
-            tool = files.tool
-            ids += files.ids
-            revisions += files.revisions
-            baselines += files.baselines
-            replaced |= files.replaced
     # `check_options` requires a tool or a folder.
-    assert tool
-    if error := next(_errors_for(tool, target), None):
+    tools = [tool for tool in TOOLS if target[MIGRATION_TOOL] in ("", tool.name.lower())]
+    ignored = [pattern for text in target[MIGRATION_IGNORE] for pattern in text.split(",")]
+    found = read_all(target[MIGRATION_DIR], tools, ignored)
+    likeliest = next(iter(found))
+    if error := next(_errors_for(likeliest, target), None):
         raise UsageError(error)
+    named = tuple(map(Migration, target[MIGRATION]))
+    candidates = [
+        Candidate(
+            tool,
+            tuple(dict.fromkeys(named + files.migrations)),
+            Revisions(files.revisions) if files.revisions else None,
+        )
+        for tool, files in found.items()
+        if not any(_errors_for(tool, target))
+    ]
     schema, _, table = target[MIGRATION_TABLE].rpartition(".")
-    return NeededMigrations(
-        tool,
-        schema,
-        table,
-        ids=tuple(dict.fromkeys(ids)),
-        revisions=Revisions(revisions),
-        baselines=tuple(baselines),
-        replaced=replaced,
-        trusts_unknown=target[ON_UNKNOWN_REVISION] == "ready",
-    )
+    trusts_unknown = target[ON_UNKNOWN_REVISION] == "ready"
+    notes = tuple(found[likeliest].notes(likeliest))
+    return NeededMigrations(tuple(candidates), schema, table, trusts_unknown, notes)
 
 
 def check_options(target: Target) -> Iterator[InvalidInput]:
@@ -76,6 +77,9 @@ def check_options(target: Target) -> Iterator[InvalidInput]:
 
     An empty database shows the tool only when the first migration runs, which is too late.
     """
+    if target[MIGRATION_IGNORE] and not target[MIGRATION_DIR]:
+        problem = "#migration-ignore= has no effect without #migration-dir="
+        yield InvalidInput(problem, "remove #migration-ignore=")
     if tool := BY_NAME.get(target[MIGRATION_TOOL]):
         yield from _errors_for(tool, target)
     elif target[MIGRATION_DIR]:
@@ -134,6 +138,13 @@ def _read_table(text: str) -> str:
     return name
 
 
+MIGRATION_IGNORE = Option(
+    "migration-ignore",
+    ValueKind("PATTERN", LINE.read),
+    "migrations in those folders that never run: ids, files, subfolders or Django apps, with "
+    "commas between them; * is a wildcard",
+    many=True,
+)
 MIGRATION_TOOL = Option(
     "migration-tool",
     choice(
@@ -141,7 +152,7 @@ MIGRATION_TOOL = Option(
         otherwise="for another tool, replace the options for migrations with #column=TABLE.COLUMN "
         "or #query=SQL",
     ),
-    "the migration tool; you may omit it if the files in #migration-dir= show it",
+    "the migration tool; with #migration-dir=, you rarely need it",
     "",
 )
 MIGRATION_TABLE = Option(
@@ -158,7 +169,8 @@ ON_UNKNOWN_REVISION = Option(
 )
 MIGRATION_OPTIONS = (
     MIGRATION.replace(check=check_options),
-    MIGRATION_DIR.replace(read_files=read_needs),
+    MIGRATION_DIR.replace(read_files=with_needs),
+    MIGRATION_IGNORE,
     MIGRATION_TOOL,
     MIGRATION_TABLE,
     ON_UNKNOWN_REVISION,

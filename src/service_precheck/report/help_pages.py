@@ -17,7 +17,8 @@ COLUMNS = 80
 INDENT = 26
 # The names of the options that many schemes share, under their headings.
 SHARED = {
-    "migrations": "migration migration-dir migration-tool migration-table on-unknown-revision",
+    "migrations": "migration migration-dir migration-ignore migration-tool migration-table "
+    "on-unknown-revision",
     "login": "user password-file password-env token-file on-auth-refused aws-iam aws-region",
     "connection": "unix-socket proxy",
     "TLS": "tls starttls min-tls ca server-name verify-ca min-days alpn cert cert-key insecure",
@@ -87,8 +88,17 @@ def _option_row(option: AnyOption, prefix: str) -> str:
 def _row(usage: str, meaning: str) -> str:
     text = _wrapped(meaning, " " * INDENT)
     if len(usage) + 2 > INDENT:
-        return f"{usage}\n{text}"
+        return f"{_broken_at_choices(usage)}\n{text}"
     return usage + text[len(usage) :]
+
+
+def _broken_at_choices(usage: str) -> str:
+    if len(usage) <= COLUMNS or "|" not in usage:
+        return usage
+    spaced = usage.replace("|", "| ")
+    return fill(spaced, COLUMNS, subsequent_indent="    ", break_on_hyphens=False).replace(
+        "| ", "|"
+    )
 
 
 def _wrapped(text: str, indent: str = "") -> str:

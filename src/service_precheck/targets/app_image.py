@@ -66,14 +66,6 @@ def require_reachable(path: str) -> None:
         return
 
 
-def reject_link_to_folder(path: str) -> None:
-    """Raise UsageError if a link in the image may hide one of its folders from the gate."""
-    if not (is_in_image(path) and os.path.islink(path)):
-        return
-    destination = behind_absolute_links(path)
-    require_reachable(path if os.path.isdir(destination) else destination)
-
-
 def behind_absolute_links(path: str) -> str:
     """Return the path at which the gate finds what the application finds at this one.
 

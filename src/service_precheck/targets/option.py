@@ -17,7 +17,7 @@ from .values import VARIABLE, ValueKind
 Given = tuple[tuple[str, object], ...]
 # These functions get a `Target`, whose module imports this one.
 _Check = Callable[[Any], Iterable[InvalidInput]]
-_ReadFiles = Callable[[Any], object]
+_ReadFiles = Callable[[Any], Any]
 T_co = TypeVar("T_co", covariant=True)
 
 
@@ -38,7 +38,8 @@ class Option(Immutable, Generic[T_co]):  # noqa: UP046 mypy would not infer cova
     given. An option with `many` may be repeated, and its value is a tuple. The value of a `secret`
     option is masked. `check` is like a scheme's `check`, and runs for every scheme that has this
     option. `read_files` runs once if a target has the option and will be probed on this machine. It
-    raises UsageError for invalid files. `not(...)` rejects an option that is not `negatable`.
+    returns the target with its `from_files`, and raises UsageError for invalid files. `not(...)`
+    rejects an option that is not `negatable`.
     `allowed_in_annotation` must be False if the option can make the gate run a program, because
     somebody who may only annotate a pod must not run programs in it.
 

@@ -186,6 +186,7 @@ class Target(Immutable):
     use: what `auto` assumes about the application.
     is_password_inserted: True if `password` is the value of a variable, or a part of one. It may
         be empty.
+    from_files: what an option's `read_files` has read at the start, for the probe.
     """
 
     def __init__(
@@ -209,6 +210,7 @@ class Target(Immutable):
         inference: Inference | None = None,
         use: Use = NO_ASSUMPTIONS,
         is_password_inserted: bool = False,
+        from_files: object = None,
     ) -> None:
         self.scheme: Final = scheme
         self.host: Final = host
@@ -227,6 +229,7 @@ class Target(Immutable):
         self.inference: Final = inference
         self.use: Final = use
         self.is_password_inserted: Final = is_password_inserted
+        self.from_files: Final = from_files
         found = {*secrets, password.reveal(), *query_secrets(query, scheme.query)}
         if len(user) > MAX_UNMASKED_LENGTH and self.user_may_be_token():
             found.add(user)
@@ -237,7 +240,10 @@ class Target(Immutable):
 
     def _meaning(self) -> dict[str, object]:
         """Return the fields that say what the target requires."""
-        incidental = ("apart", "secrets", "notes", "inference", "use", "is_password_inserted")
+        incidental = (
+            *("apart", "secrets", "notes", "inference", "use"),
+            *("is_password_inserted", "from_files"),
+        )
         return {name: value for name, value in vars(self).items() if name not in incidental}
 
     def __hash__(self) -> int:

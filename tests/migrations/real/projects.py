@@ -5,6 +5,7 @@ Migration N creates the table `orders_N`, which version N of the application rea
 
 import contextlib
 import shutil
+import subprocess
 import sys
 import tempfile
 import time
@@ -48,10 +49,13 @@ def installed(folder: Path) -> Path:
     return folder
 
 
+def _class_path(tool: str) -> str:
+    return ":".join([".", *(f"{installed(maven.folder(name))}/libs/*" for name in (tool, "jdbc"))])
+
+
 def _java(tool: str) -> list[str]:
-    jars = [f"{installed(maven.folder(name))}/libs/*" for name in (tool, "jdbc")]
     quick_start = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xverify:none")
-    return [need("java", "default-jdk-headless"), *quick_start, "-cp", ":".join(jars)]
+    return [need("java", "default-jdk-headless"), *quick_start, "-cp", _class_path(tool)]
 
 
 class MigratingProject(ABC):
@@ -157,7 +161,30 @@ class FlywayProject(MigratingProject):
     def tool(self, *words: str) -> Gate:
         command = [*_java("flyway"), str(PROGRAMS / "RunFlyway.java")]
         settings = (f"url={self.database.jdbc_url}", f"locations=filesystem:{self.folder}")
-        return Gate(*settings, *words, command=command, env={"REDGATE_DISABLE_TELEMETRY": "true"})
+        env = {"REDGATE_DISABLE_TELEMETRY": "true"}
+        return Gate(*settings, *words, command=command, cwd=self.root, env=env)
+
+    def add_class(self, name: str, version: str, statement: str) -> None:
+        """Compile a migration that states its version in its code."""
+        source = self.root / f"{name}.java"
+        source.write_text(f"""
+            package migrations;
+            import org.flywaydb.core.api.*;
+            import org.flywaydb.core.api.migration.*;
+            public class {name} implements JavaMigration {{
+                public MigrationVersion getVersion() {{
+                    return MigrationVersion.fromVersion("{version}");
+                }}
+                public String getDescription() {{ return "orders"; }}
+                public Integer getChecksum() {{ return null; }}
+                public boolean canExecuteInTransaction() {{ return true; }}
+                public void migrate(Context context) throws Exception {{
+                    context.getConnection().createStatement().execute("{statement}");
+                }}
+            }}
+        """)
+        javac = need("javac", "default-jdk-headless")
+        subprocess.run([javac, "-cp", _class_path("flyway"), "-d", self.root, source], check=True)
 
     def files(self, number: int) -> dict[str, str]:
         return {f"V{number}__orders.sql": script(create(number))}

@@ -45,7 +45,7 @@ class Project(NamedTuple):
 WAGTAIL = Project(
     "wagtail wagtail.admin wagtail.documents wagtail.embeds wagtail.images wagtail.search "
     "wagtail.users taggit",
-    ("wagtail/migrations", "wagtail/*/migrations"),
+    ("wagtail/migrations", "wagtail#migration-ignore=contrib,project_template"),
     "wagtailcore",
     "0001_squashed_0016_change_page_url_path_to_text_field",
     "0004_page_locked",
@@ -185,15 +185,17 @@ def test_a_new_database(project: Project, postgresql: PostgreSQL, tmp_path: Path
     assert isinstance(target, Target)
     outside = {"admin", "auth", "contenttypes", "sites", "taggit"}
     applied = {f"{app}.{name}" for app, name in site.applied() if app not in outside}
-    assert set(read_needs(target).ids) == applied
+    assert {migration.id for migration in read_needs(target).candidates[0].migrations} == applied
 
 
 def test_an_app_that_is_not_installed(postgresql: PostgreSQL, tmp_path: Path) -> None:
-    """Here the gate differs from Django, as the guide says. Its hint names the reason."""
+    """Here the gate differs from Django, until one option leaves out the app."""
     patterns = (*DJANGO_CMS.patterns, "django/contrib/flatpages/migrations")
     site = Site(DJANGO_CMS._replace(patterns=patterns), postgresql, tmp_path)
     site.migrate()
     assert site.is_migrated()
     verdict = probe(site.target, Shared(), timeout=30)
     assert verdict.cause == Cause.MIGRATION_PENDING
-    assert "flatpages is not in INSTALLED_APPS" in verdict.hint
+    assert "nothing for the app flatpages" in verdict.seen
+    site.target += "#migration-ignore=flatpages"
+    site.assert_both_open()

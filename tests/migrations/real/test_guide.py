@@ -7,14 +7,13 @@ import pytest
 
 from harness.guides import guide
 from harness.process import Gate
-from service_precheck.migrations.tools import ALEMBIC, TOOLS
 from tests.migrations.real.databases import ShopDatabase
 from tests.migrations.real.projects import AlembicProject, MigratingProject
 
 pytestmark = pytest.mark.timeout(400)
 
 TARGETS = dict(re.findall(r"(?m)^\| (.+?) \| .+ \| `(env\(.+)` \|$", guide("migrations")))
-PROJECTS = {kind.name: kind for kind in MigratingProject.__subclasses__()}
+PROJECTS = {getattr(kind, "name", ""): kind for kind in MigratingProject.__subclasses__()}
 # A project writes the guide's migration for the number 42, or for one of these.
 NUMBERS = {"Prisma": 31, "Rails": 20260131120000}
 
@@ -24,7 +23,7 @@ def pod(tool: str, database: ShopDatabase) -> Gate:
     return Gate(TARGETS[tool], env={"DATABASE_URL": database.target})
 
 
-@pytest.mark.parametrize("tool", [tool.name for tool in TOOLS if tool is not ALEMBIC])
+@pytest.mark.parametrize("tool", [tool for tool in TARGETS if tool != "any tool"])
 def test_the_target_of_each_tool(tool: str, database: ShopDatabase, tmp_path: Path) -> None:
     """The gate waits for an empty database, opens after the migration, and after a later one."""
     project = PROJECTS[tool.lower()](tmp_path, database)

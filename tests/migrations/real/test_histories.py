@@ -7,6 +7,7 @@ import pytest
 from service_precheck import reading
 from service_precheck.core.errors import UsageError
 from tests.migrations.real.databases import ShopDatabase
+from tests.migrations.real.node_projects import OldDrizzleProject
 from tests.migrations.real.projects import (
     AlembicProject,
     DjangoProject,
@@ -74,10 +75,74 @@ def test_flyway_files_and_late_migrations(database: ShopDatabase, tmp_path: Path
     (project.folder / "V3.sql").unlink()
     late = project.add(9)
     late.assert_waits(text="is at 10, needs 9")
+    project.add(11)
     project.run("outOfOrder=true", "repair", "migrate")
     assert database.sql("SELECT version FROM flyway_schema_history WHERE type = 'DELETE'")
     old.assert_starts()
     late.assert_starts()
+
+
+def with_files(project: MigratingProject, query: str) -> Release:
+    """Return a version that runs a query, and waits for a copy of the project's current files."""
+    return Release(project.database, query, project.release(0).targets[-1:])
+
+
+@pytest.mark.parametrize("database", ["postgresql", "mariadb"], indirect=True)
+def test_flyway_repeatable_migrations(database, tmp_path):
+    """A release adds only a view, and the next one only changes it. Older versions still start."""
+    project = FlywayProject(tmp_path, database)
+    project.add(1)
+    project.migrate()
+    versions = []
+    for column, columns in (("a", "id AS a"), ("b", "id AS a, id AS b")):
+        view = f"CREATE OR REPLACE VIEW recent AS\r\nSELECT {columns} FROM orders_1;\n"
+        project.write("R__recent_orders.sql", f"\N{BYTE ORDER MARK}-- Café\n{view}")
+        project.write("R__placeholder.sql", "SELECT '${flyway:timestamp}'")
+        versions.append(with_files(project, f"SELECT {column} FROM recent"))
+        versions[-1].assert_waits(text="needs R__")
+        project.migrate()
+        for version in versions:
+            version.assert_starts()
+
+
+def test_flyway_version_that_repair_has_deleted(database, tmp_path):
+    """Flyway runs a new file with that version. This one also has a suffix from the settings."""
+    project = FlywayProject(tmp_path, database)
+    project.add(1)
+    project.add(2)
+    project.add(4)
+    project.migrate()
+    (project.folder / "V2__orders.sql").unlink()
+    project.repair()
+    project.write("V2__other.pgsql", create(3))
+    release = with_files(project, "TABLE orders_3")
+    release.assert_waits(text="is at 4, needs 2")
+    project.run("outOfOrder=true", "sqlMigrationSuffixes=.sql,.pgsql", "migrate")
+    release.assert_starts()
+
+
+def test_flyway_classes(database, tmp_path):
+    """As in Marquez, the class states another version than its name, which an SQL file has."""
+    project = FlywayProject(tmp_path, database)
+    project.add(1)
+    project.migrate()
+    project.add_class("V1_Backfill", version="1.1", statement=create(2))
+    release = with_files(project, "TABLE orders_2")
+    release.assert_waits()
+    project.run("locations=classpath:migrations", "migrate")
+    release.assert_starts()
+
+
+def test_drizzle_skips_an_older_migration(database, tmp_path):
+    """Before 1.0, it never runs one from a branch that is merged late. The hint says so at once."""
+    project = OldDrizzleProject(tmp_path, database)
+    project.add(10)
+    project.migrate()
+    late = project.add(9)
+    project.migrate()
+    late.assert_waits(text="needs 0009_orders")
+    (verdict,) = late.verdicts()
+    assert verdict.urgent_hint.endswith("#migration-ignore=0009_orders")
 
 
 def test_flyway_with_its_own_schema_and_table(database: ShopDatabase, tmp_path: Path) -> None:

@@ -5,6 +5,21 @@ from pathlib import Path
 import pytest
 
 from tests.migrations.real.databases import ShopDatabase
+from tests.migrations.real.node_projects import (
+    DrizzleProject,
+    KnexProject,
+    KyselyProject,
+    OldDrizzleProject,
+    SequelizeProject,
+    TypeOrmProject,
+    UmzugProject,
+)
+from tests.migrations.real.other_projects import (
+    DbmateProject,
+    GooseProject,
+    LaravelProject,
+    SqlxProject,
+)
 from tests.migrations.real.projects import (
     AlembicProject,
     DjangoProject,
@@ -23,6 +38,9 @@ each_tool = pytest.mark.parametrize(
     [
         *(FlywayProject, LiquibaseProject, GolangMigrateProject),
         *(PrismaProject, RailsProject, DjangoProject, AlembicProject),
+        *(KnexProject, TypeOrmProject, KyselyProject, SequelizeProject, UmzugProject),
+        *(DrizzleProject, OldDrizzleProject, GooseProject, DbmateProject, SqlxProject),
+        LaravelProject,
     ],
 )
 

@@ -7,6 +7,21 @@ import pytest
 
 from harness.process import Gate
 from tests.migrations.real.databases import ShopDatabase
+from tests.migrations.real.node_projects import (
+    DrizzleProject,
+    KnexProject,
+    KyselyProject,
+    OldDrizzleProject,
+    SequelizeProject,
+    TypeOrmProject,
+    UmzugProject,
+)
+from tests.migrations.real.other_projects import (
+    DbmateProject,
+    GooseProject,
+    LaravelProject,
+    SqlxProject,
+)
 from tests.migrations.real.projects import (
     AlembicProject,
     DjangoProject,
@@ -17,29 +32,43 @@ from tests.migrations.real.projects import (
     PrismaProject,
     RailsProject,
     create,
+    script,
 )
 from tests.migrations.real.releases import Waiting
 
 pytestmark = pytest.mark.timeout(400)
 
 
+def case(kind, server, while_running=Waiting.PENDING, after_failure=Waiting.PENDING):
+    """Return the parameters for one tool. CI has no time to build sqlx."""
+    marks = [] if kind is SqlxProject else [pytest.mark.smoke]
+    return pytest.param(kind, server, while_running, after_failure, marks=marks)
+
+
+BOTH = ("postgresql", "mariadb")
+
+
 @pytest.mark.parametrize(
     ("kind", "database", "while_running", "after_failure"),
     [
-        (FlywayProject, "postgresql", Waiting.PENDING, Waiting.PENDING),
-        (FlywayProject, "mariadb", Waiting.PENDING, Waiting.FAILED),
-        (LiquibaseProject, "postgresql", Waiting.RUNNING, Waiting.PENDING),
-        (LiquibaseProject, "mariadb", Waiting.RUNNING, Waiting.PENDING),
-        (PrismaProject, "postgresql", Waiting.RUNNING, Waiting.FAILED),
-        (GolangMigrateProject, "postgresql", Waiting.DIRTY, Waiting.DIRTY),
-        (GolangMigrateProject, "mariadb", Waiting.DIRTY, Waiting.DIRTY),
-        (GolangMigrateProject, "mysql", Waiting.DIRTY, Waiting.DIRTY),
-        (RailsProject, "postgresql", Waiting.PENDING, Waiting.PENDING),
-        (RailsProject, "mariadb", Waiting.PENDING, Waiting.PENDING),
-        (DjangoProject, "postgresql", Waiting.PENDING, Waiting.PENDING),
-        (DjangoProject, "mariadb", Waiting.PENDING, Waiting.PENDING),
-        (AlembicProject, "postgresql", Waiting.PENDING, Waiting.PENDING),
-        (AlembicProject, "mariadb", Waiting.PENDING, Waiting.PENDING),
+        case(FlywayProject, "postgresql"),
+        case(FlywayProject, "mariadb", after_failure=Waiting.FAILED),
+        *(case(LiquibaseProject, server, Waiting.RUNNING) for server in BOTH),
+        case(PrismaProject, "postgresql", Waiting.RUNNING, Waiting.FAILED),
+        *(
+            case(GolangMigrateProject, server, Waiting.DIRTY, Waiting.DIRTY)
+            for server in (*BOTH, "mysql")
+        ),
+        *(
+            case(kind, server)
+            for kind in (
+                *(RailsProject, DjangoProject, AlembicProject, KnexProject, TypeOrmProject),
+                *(DrizzleProject, OldDrizzleProject, SequelizeProject),
+                *(GooseProject, DbmateProject, SqlxProject, LaravelProject),
+            )
+            for server in BOTH
+        ),
+        *(case(kind, "postgresql") for kind in (KyselyProject, UmzugProject)),
     ],
     indirect=["database"],
 )
@@ -89,6 +118,36 @@ def test_an_upgrade_that_fails_at_first(
         new.assert_waits()
 
 
+@pytest.mark.parametrize(
+    "kind",
+    [
+        *(KnexProject, TypeOrmProject, KyselyProject, SequelizeProject, DrizzleProject),
+        *(GooseProject, DbmateProject, SqlxProject, LaravelProject),
+    ],
+)
+def test_a_branch_that_is_merged_late(kind, database, tmp_path):
+    """The newest file has its row, but an older one has none yet."""
+    project = kind(tmp_path, database)
+    old = project.add(10)
+    project.migrate()
+    late = project.add(9)
+    old.assert_starts()
+    late.assert_waits(text=f"is at {project.id(10)}, needs")
+    project.migrate()
+    late.assert_starts()
+
+
+@pytest.mark.parametrize("database", ["mariadb"], indirect=True)
+def test_sqlx_after_half_a_migration(database, tmp_path):
+    """The first statement has committed sqlx's row, but that row records a failure."""
+    project = SqlxProject(tmp_path, database)
+    release = project.add(9)
+    project.write("0009_orders.up.sql", f"{create(8)}; {script(create(9))}")
+    project.fail()
+    release.assert_waits(Waiting.DIRTY)
+
+
+@pytest.mark.smoke
 @pytest.mark.parametrize("database", ["mariadb", "mysql"], indirect=True)
 def test_prisma_with_a_table_written_by_hand(database: ShopDatabase, tmp_path: Path) -> None:
     """The gates agree with a client in the same states. Prisma itself does not run in this test.

@@ -16,7 +16,7 @@ from service_precheck.core.file_settings import NO_FILES, FileSettings
 from service_precheck.monitor.calls import CallLimits
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.settings import REQUESTS_KEY
-from service_precheck.reading import TARGETS_VARIABLE, check_files, lines, parse_all
+from service_precheck.reading import TARGETS_VARIABLE, lines, parse_all, with_files
 from service_precheck.targets.building.single import group_of
 from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
@@ -201,8 +201,7 @@ def _build(connection: Connection, options: Mapping[str, object]) -> Node:
         if value is not False and value is not None
     }
     node = Builder(Variables(os.environ), probed=True).from_connection(connection, texts)
-    check_files(node)
-    return node
+    return with_files(node)
 
 
 def as_target(check: Callable[[], object], name: str, given: Given = ()) -> Node:

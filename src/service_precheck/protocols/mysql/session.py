@@ -58,7 +58,8 @@ class MySqlSession:
             "SELECT table_schema, table_name, column_name, TRUE, TRUE, "  # noqa: S608
             "privileges LIKE '%select%' "
             f"FROM information_schema.columns WHERE table_schema = {database} "
-            f"AND LOWER(table_name) IN ({names}) LIMIT {MAX_ALL_ROWS}",
+            f"AND (LOWER(table_name) IN ({names}) OR LOWER(table_name) LIKE '%migration%') "
+            f"LIMIT {MAX_ALL_ROWS}",
             MAX_ALL_ROWS,
         )
 

@@ -80,16 +80,17 @@ class PostgresSession:
             is_current = f"pg_catalog.lower(nspname) {EQUALS} {literal(schema.lower())}"
             is_visible = is_current
         names = ", ".join(map(literal, tables))
+        is_named = f"pg_catalog.lower(relname) {EQUALS} ANY (ARRAY[{names}])"
         query = (
             f"SELECT nspname, relname, attname, {is_current}, {is_visible} AS is_visible, "  # noqa: S608
             "pg_catalog.has_schema_privilege(n.oid, 'USAGE') "
             "AND pg_catalog.has_any_column_privilege(c.oid, 'SELECT') FROM pg_catalog.pg_class c "
             f"JOIN pg_catalog.pg_namespace n ON n.oid {EQUALS} relnamespace "
             f"JOIN pg_catalog.pg_attribute ON attrelid {EQUALS} c.oid "
-            f"WHERE pg_catalog.lower(relname) {EQUALS} ANY (ARRAY[{names}]) "
+            f"WHERE ({is_named} OR relname OPERATOR(pg_catalog.~~*) '%migration%') "
             f"AND relkind {EQUALS} ANY ('{{r,p,v}}') AND attnum OPERATOR(pg_catalog.>) 0 "
             # A database may have thousands of schemas, one for each tenant.
-            "ORDER BY is_visible DESC NULLS LAST, nspname, relname LIMIT 500"
+            f"ORDER BY {is_named} DESC, is_visible DESC NULLS LAST, nspname, relname LIMIT 500"
         )
         return self._server.query(self.set_path + query, MAX_ALL_ROWS)
 

@@ -1,0 +1,179 @@
+"""Read the folders in `#migration-dir=` as each tool would. The functions raise UsageError."""
+
+import os
+import re
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
+
+from service_precheck.core.errors import UsageError, invalid
+from service_precheck.core.project import documentation
+from service_precheck.core.text import counted, listed
+from service_precheck.migrations.migration import Migration
+from service_precheck.migrations.revision_graph import Revision
+from service_precheck.migrations.tools import (
+    ALEMBIC,
+    DJANGO,
+    FLYWAY,
+    OLD_DRIZZLE,
+    TYPEORM,
+    MigrationTool,
+)
+
+from . import alembic, django, drizzle, flyway, typeorm
+from .listing import MOUNT, Folder, Ignored, has_installed_packages, list_folder, matching_folders
+
+# A note names at most this many subfolders.
+MAX_NAMED = 5
+# The names of the files are not enough for these tools.
+_READERS: dict[MigrationTool, Callable[[Folder], list[Migration]]] = {
+    FLYWAY: flyway.read_migrations,
+    TYPEORM: typeorm.read_migrations,
+    OLD_DRIZZLE: drizzle.read_migrations,
+}
+
+
+class MigrationFiles(NamedTuple):
+    """What one tool would run: `migrations`, or Alembic's `revisions`.
+
+    folders: the folders that the user has named.
+    skipped: their subfolders with further migrations, which the tool does not run by default.
+    """
+
+    migrations: tuple[Migration, ...] = ()
+    revisions: tuple[Revision, ...] = ()
+    folders: tuple[str, ...] = ()
+    skipped: tuple[str, ...] = ()
+
+    @property
+    def is_empty(self) -> bool:
+        """True if the tool would run nothing."""
+        return not (self.migrations or self.revisions)
+
+    def without(self, ignored: Ignored, tool: MigrationTool) -> MigrationFiles:
+        """Return the files whose ids, or whose Django apps, no pattern matches."""
+        kept = [each for each in self.migrations if each.id not in ignored]
+        if tool is DJANGO:
+            kept = [each for each in kept if django.label_in(each.id) not in ignored]
+        revisions = (revision for revision in self.revisions if revision.name not in ignored)
+        return self._replace(migrations=tuple(kept), revisions=tuple(revisions))
+
+    def plus(self, other: MigrationFiles) -> MigrationFiles:
+        """Return the files of two folders together."""
+        return MigrationFiles(
+            self.migrations + other.migrations,
+            self.revisions + other.revisions,
+            self.folders + other.folders,
+            self.skipped + other.skipped,
+        )
+
+    def notes(self, tool: MigrationTool) -> Iterator[str]:
+        """Yield the sentences that show in the log what the gate covers."""
+        if tool is DJANGO and self.migrations:
+            labels = {django.label_in(migration.id) for migration in self.migrations}
+            yield f"the gate waits for {counted(len(labels), 'Django app')}"
+        if skipped := sorted(set(self.skipped).difference(self.folders)):
+            if len(skipped) > MAX_NAMED:
+                skipped[MAX_NAMED:] = [f"{len(skipped) - MAX_NAMED} more"]
+            unless = ", unless the database is at one of them" if tool is ALEMBIC else ""
+            advice = f"if the tool runs them, add #migration-dir={skipped[0]}"
+            yield f"the gate skips the migrations in {listed(skipped)}{unless}; {advice}"
+
+
+def read_all(
+    patterns: Sequence[str], tools: Sequence[MigrationTool], ignored_patterns: Sequence[str]
+) -> dict[MigrationTool, MigrationFiles]:
+    """Return the files of those `tools` that have some for each pattern. At least one must."""
+    ignored = Ignored(ignored_patterns)
+    found = {tool: MigrationFiles() for tool in tools if tool.files or not patterns}
+    for pattern in patterns:
+        further = _read_pattern(pattern, list(found), ignored)
+        found = {tool: found[tool].plus(files) for tool, files in further.items()}
+    if not ignored.is_used:
+        return found
+    found = {tool: files.without(ignored, tool) for tool, files in found.items()}
+    if any(files.is_empty for files in found.values()):
+        raise invalid("#migration-ignore= leaves no migration", "write a narrower pattern")
+    return found
+
+
+def _read_pattern(
+    pattern: str, tools: Sequence[MigrationTool], ignored: Ignored
+) -> dict[MigrationTool, MigrationFiles]:
+    folders = [list_folder(path, ignored) for path in matching_folders(pattern, ignored)]
+    if not any(folder.files for folder in folders) and not ignored.is_used:
+        raise invalid(f"the folder {pattern} is empty", MOUNT)
+    apps = [app for folder in folders for app in django.find_apps(folder) if DJANGO in tools]
+    # A project also contains many other files, which may look like migrations.
+    if any(app.shows_django for app in apps) or (apps and len(tools) == 1):
+        found = {DJANGO: _read_apps(apps + _nested_apps(pattern, ignored))}
+    else:
+        found = {tool: _read_as(tool, folders) for tool in tools if tool is not DJANGO}
+    found = {tool: files for tool, files in found.items() if not files.is_empty}
+    if not found:
+        raise _no_migrations(pattern, tools, ignored)
+    return found
+
+
+def _nested_apps(pattern: str, ignored: Ignored) -> list[django.App]:
+    """Return the apps at any depth for a pattern such as `shop/*/migrations`."""
+    parents, name = os.path.split(os.path.normpath(pattern))
+    if name != django.PACKAGE or "*" not in parents:
+        return []
+    return [
+        app
+        for parent in matching_folders(parents, ignored)
+        if os.path.basename(parent) not in django.TESTS and not has_installed_packages(parent)
+        for app in django.find_apps(list_folder(parent, ignored))
+    ]
+
+
+def _read_apps(apps: list[django.App]) -> MigrationFiles:
+    distinct = sorted({app.path: app for app in apps}.values())
+    return MigrationFiles(tuple(each for app in distinct for each in django.read_migrations(app)))
+
+
+def _read_as(tool: MigrationTool, folders: list[Folder]) -> MigrationFiles:
+    paths = tuple(folder.path for folder in folders)
+    if tool is ALEMBIC:
+        revisions = tuple(each for folder in folders for each in alembic.read_revisions(folder))
+        nested = tuple(revision.folder for revision in revisions if revision.is_nested)
+        return MigrationFiles((), revisions, paths, nested)
+    if reader := _READERS.get(tool):
+        return MigrationFiles(tuple(each for folder in folders for each in reader(folder)))
+    ids = sorted((name for folder in folders for name in _ids(tool, folder)), key=_by_number)
+    if not ids:
+        return MigrationFiles()
+    skipped = tuple(path for folder in folders for path in _skipped_subfolders(tool, folder))
+    return MigrationFiles(tuple(map(Migration, ids)), (), paths, skipped)
+
+
+def _ids(tool: MigrationTool, folder: Folder) -> Iterator[str]:
+    for found in filter(None, map(re.compile(tool.files).fullmatch, folder.files)):
+        is_certain = not tool.marker or found["id"][0].isdigit()
+        if is_certain or re.search(tool.marker, folder.read(found[0])):
+            yield found["id"]
+
+
+def _by_number(name: str) -> tuple[int, str]:
+    """Return a key that sorts 9 before 10."""
+    digits = name.removesuffix(name.lstrip("0123456789"))
+    return len(digits.lstrip("0")), name.lstrip("0")
+
+
+def _skipped_subfolders(tool: MigrationTool, folder: Folder) -> Iterator[str]:
+    """Yield the subfolders with files that the tool would run if they were in the folder itself."""
+    is_migration = re.compile(tool.files).fullmatch
+    for name in folder.files:
+        parent, _, file = name.rpartition("/")
+        if parent and file[0].isdigit() and is_migration(file) and not is_migration(name):
+            yield f"{folder.path}/{parent}"
+
+
+def _no_migrations(pattern: str, tools: Sequence[MigrationTool], ignored: Ignored) -> UsageError:
+    names = list(dict.fromkeys(tool.name for tool in tools))
+    wanted = f"of {listed(names, 'or')}" if len(names) <= MAX_NAMED else "that the gate can read"
+    guide = documentation("guides/migrations")
+    advice = f"name the folder that directly contains them; for other tools, see {guide}"
+    if ignored.is_used:
+        advice = f"check #migration-ignore=, and {advice}"
+    return invalid(f"the folder {pattern} contains no migrations {wanted}", advice)

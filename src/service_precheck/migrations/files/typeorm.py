@@ -1,0 +1,37 @@
+"""Read TypeORM's migrations, from TypeScript or from the JavaScript that a compiler makes of it.
+
+TypeORM records the property `name` of each class, or else the name of the class. Either ends with
+a timestamp of 13 digits. The name of the file does not matter, and often differs.
+"""
+
+import re
+
+from service_precheck.migrations.migration import Migration
+from service_precheck.migrations.tools import TYPEORM
+
+from .listing import Folder
+
+_TIMESTAMP = re.compile("[0-9]{13}")
+_PROPERTY = re.compile(
+    r"""
+    (?: (?:^|\{) [ \t]* (?:public[ ]|readonly[ ])* name (?:[ ]*:[ ]*string)? [ ]*=\s*  # a field
+      | \bthis\.name [ ]*=\s*                                   # in the constructor
+      | \(this,[ ]*["']name["'], [^"'`]{0,200}                  # through a compiler's helper
+    ) ["'`] ([^"'`\n]{0,255}[0-9]{13}) ["'`]
+    """,
+    re.MULTILINE | re.VERBOSE,
+)
+# Compilers also turn a class into a function, or assign it to a variable.
+_CLASS = re.compile(r"\b(?:class|function|var) (\w{1,255}[0-9]{13})\b")
+_COMMENT = re.compile(r"^[ \t]*(?://.*|/\*(?s:.*?)(?:\*/|\Z))", re.MULTILINE)
+
+
+def read_migrations(folder: Folder) -> list[Migration]:
+    """Return the migrations in a folder, the oldest first. Raises UsageError."""
+    names: list[str] = []
+    for file in filter(re.compile(TYPEORM.files).fullmatch, folder.files):
+        source = folder.read(file)
+        if _TIMESTAMP.search(source):
+            code = _COMMENT.sub("", source)
+            names += _PROPERTY.findall(code) or _CLASS.findall(code)
+    return [Migration(name) for name in sorted(names, key=lambda name: name[-13:])]

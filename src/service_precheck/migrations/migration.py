@@ -1,0 +1,29 @@
+"""One migration that an application needs."""
+
+from enum import Enum, auto
+from typing import NamedTuple
+
+
+class Kind(Enum):
+    """When a migration runs. Only Flyway has other kinds than the first."""
+
+    ONCE = auto()
+    IN_A_NEW_DATABASE = auto()
+    AFTER_EACH_CHANGE = auto()
+
+
+class Migration(NamedTuple):
+    """A migration from a file, or from `#migration=`. The log shows its `id`.
+
+    replaces: the ids of the migrations that Django has squashed into this one.
+    java_class: the name of the class, if Flyway runs it as one.
+    checksum: Flyway's checksum of a repeatable migration, or None if the gate cannot compute it.
+    timestamp: the time in Drizzle's journal, in milliseconds.
+    """
+
+    id: str
+    kind: Kind = Kind.ONCE
+    replaces: tuple[str, ...] = ()
+    java_class: str = ""
+    checksum: int | None = None
+    timestamp: int = 0
