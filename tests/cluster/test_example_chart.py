@@ -1,14 +1,17 @@
 """The chart of the guide for authors, in a restricted namespace without the admission policy."""
 
+import re
 import shutil
 from pathlib import Path
 
 import pytest
 
 from harness.cluster.helpers import DATABASE, ROOT, Cluster, Namespace, new, until
+from harness.cluster.migrations.django_shop import DJANGO_SHOP, load_django_images
 from harness.cluster.migrations.story import holding_lock
 from harness.cluster.migrations.versions import FIRST, SLOW, load_images
 from harness.cluster.workloads import BUSYBOX, LOGGED_IN, OURS, program
+from harness.guides import guide
 from harness.process import CLI, run
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.usefixtures("services")]
@@ -22,10 +25,10 @@ def _shop_images(cluster: Cluster) -> None:
     load_images(cluster)
 
 
-def release(namespace: Namespace, version: int) -> None:
+def release(namespace: Namespace, version: int, chart: Path = CHART, image: str = "shop") -> None:
     """Install or upgrade the chart, without waiting for its pods."""
-    values = f"--set=image=shop:{version},precheck.image={OURS},standInImage={BUSYBOX}"
-    words = ("upgrade", "--install", "shop", str(CHART), f"--namespace={namespace.name}", values)
+    values = f"--set=image={image}:{version},precheck.image={OURS},standInImage={BUSYBOX}"
+    words = ("upgrade", "--install", "shop", str(chart), f"--namespace={namespace.name}", values)
     program("helm", *words, inside=namespace.cluster)
 
 
@@ -61,6 +64,26 @@ def test_install_and_upgrade(restricted: Namespace) -> None:
         release(restricted, SLOW)
         wait_for_log(restricted, "shop", "is running or has failed")
         assert restricted.get("deployment", "shop")["status"]["availableReplicas"] == 1
+    restricted.wait_ready(300)
+    assert set(restricted.restarts().values()) == {0}
+
+
+def test_django(restricted: Namespace, tmp_path: Path) -> None:
+    """With the page's other command, the shop waits for the migrations of a Django project."""
+    load_django_images(restricted.cluster)
+    (command,) = re.findall(r"For Django, .*?`(\[cp.*?)`", guide("charts"))
+    chart = shutil.copytree(CHART, tmp_path / "chart")
+    template = chart / "templates/shop.yaml"
+    template.write_text(re.sub(r"\[cp, .*", command, template.read_text()))
+    set_password(restricted, "app-secret")
+    restricted.apply(DATABASE)
+    release(restricted, FIRST, chart, DJANGO_SHOP.image)
+    restricted.wait_ready(300)
+    assert "1 Django app" in gate_log(restricted, "shop")
+
+    with holding_lock(restricted):
+        release(restricted, SLOW, chart, DJANGO_SHOP.image)
+        wait_for_log(restricted, "shop", "needs catalog.0003_stock")
     restricted.wait_ready(300)
     assert set(restricted.restarts().values()) == {0}
 

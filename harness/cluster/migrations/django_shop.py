@@ -21,7 +21,7 @@ from harness.cluster.migrations.versions import (
 )
 from tools.cluster import images
 
-DJANGO_SHOP = Shop("django-shop", "/srv/shop/*/migrations")
+DJANGO_SHOP = Shop("django-shop", "/srv/shop")
 PACKAGES = ("mariadb-client-core", "python3-django", "python3-mysqldb")
 MIGRATE = "PYTHONPATH=/srv/shop python3 -m django migrate --settings=settings"
 SETTINGS = """\

@@ -25,6 +25,10 @@ SETTINGS = [{"secretRef": {"name": "database"}}]
 HAND_WRITTEN, COPYING = map(
     yaml.safe_load, blocks(section(guide("migrations"), "Other gates and older clusters"), "yaml")
 )
+(OWN_IMAGE,) = map(
+    yaml.safe_load,
+    blocks(section(guide("migrations"), "Migrations in an image of their own"), "yaml"),
+)
 
 
 @pytest.fixture
@@ -76,9 +80,10 @@ def test_the_gate_reads_the_image_and_opens_by_hand(home: Namespace) -> None:
     assert set(home.restarts().values()) == {0}
 
 
-def test_a_hand_written_gate(home: Namespace) -> None:
+@pytest.mark.parametrize("lines", [HAND_WRITTEN, OWN_IMAGE], ids=["application", "own image"])
+def test_a_hand_written_gate(home: Namespace, lines: Object) -> None:
     """It has the lines from the guide."""
-    (gate,), (volume,) = HAND_WRITTEN["initContainers"], HAND_WRITTEN["volumes"]
+    (gate,), (volume,) = lines["initContainers"], lines["volumes"]
     gate, volume = gate | {"image": GATE_IMAGE}, volume | {"image": {"reference": IMAGE}}
     home.apply(shop("", initContainers=[gate], volumes=[volume]))
     wait_for_database(home)

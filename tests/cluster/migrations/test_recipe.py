@@ -3,6 +3,7 @@
 Its test with Flux is in `test_flux.py`, because only one process can run Flux's controller.
 """
 
+import re
 import shutil
 from pathlib import Path
 
@@ -14,6 +15,7 @@ from harness.cluster.migrations.django_shop import DJANGO_SHOP, load_django_imag
 from harness.cluster.migrations.versions import EXAMPLE, FAILING, SLOW
 from harness.cluster.workloads import program
 from harness.fixtures import Enter
+from harness.guides import blocks, guide
 from harness.process import CLI, run
 from tests.cluster.migrations.outcomes import assert_safe_releases, tell_story
 
@@ -44,3 +46,15 @@ def test_lint_accepts_the_recipe(tool: str, verb: str, folder: str, tmp_path: Pa
     (tmp_path / "release.yaml").write_text(program(tool, verb, str(EXAMPLE / folder)))
     done = run("lint", str(tmp_path), command=CLI)
     assert done.stdout == "checked 3 workloads: 0 errors, 0 warnings\n"
+
+
+def test_lint_reports_the_hook_that_the_guide_replaces(tmp_path: Path) -> None:
+    """The guide's change leads from a deadlock to the example."""
+    (change,) = blocks(guide("migrations"), "diff")
+    removed, added = (re.findall(rf"(?m)^[{sign}](.*\n)", change) for sign in "-+")
+    chart = shutil.copytree(EXAMPLE / "chart", tmp_path / "chart")
+    job = chart / "templates/migrate.yaml"
+    job.write_text(job.read_text().replace("".join(added), "".join(removed)))
+    (tmp_path / "release.yaml").write_text(program("helm", "template", str(chart)))
+    done = run("lint", str(tmp_path / "release.yaml"), str(DATABASE), command=CLI)
+    assert "make migrate a plain Job" in " ".join(done.stdout.split())
