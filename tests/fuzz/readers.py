@@ -176,4 +176,6 @@ def migrations(tree: bytes) -> str:
                 results.append(check_migrations(target, session, Attempt(math.inf, Shared())))
             except NotReady as error:
                 results.append(error.verdict.seen)
+            except UsageError as error:
+                results.append(str(error))
     return "\n".join(results)

@@ -114,7 +114,7 @@ def test_errors_in_a_pattern(pattern: str, message: str, tmp_path: Path) -> None
 def test_all_apps_of_a_project(pattern, tmp_path):
     """Nested apps count, but not those in tests, hidden folders and installed packages."""
     own = ("shop", "shop/reviews", "plugins/payments/paypal")
-    tests = ("tests/app", "shop/test/app")
+    tests = ("tests", "tests/app", "shop/test/app")
     installed = (".venv/a", "venv/lib/site-packages/b", "node_modules/c", "vendor/d")
     for app in (*own, *tests, *installed):
         add_app(tmp_path / app, "0001_a.py")
@@ -124,7 +124,9 @@ def test_all_apps_of_a_project(pattern, tmp_path):
     assert "3 Django apps" in note
 
 
-@pytest.mark.parametrize("ignored", ["blog,wiki", "blog.*,wiki.0001_a", "apps/*", "apps/"])
+@pytest.mark.parametrize(
+    "ignored", ["blog,wiki", "blog.*,wiki.0001_a", "blog,%20wiki", "apps/", "weblog/,apps/wiki/"]
+)
 def test_apps_that_are_not_installed(ignored, tmp_path):
     """One option leaves them out, by their labels, ids or folders."""
     for app in ("shop", "apps/weblog", "apps/wiki"):
@@ -132,6 +134,21 @@ def test_apps_that_are_not_installed(ignored, tmp_path):
     write(tmp_path, "apps/weblog/apps.py", text="class A(AppConfig):\n    label = 'blog'")
     assert ids(tmp_path, f"#migration-ignore={ignored}") == ["shop.0001_a"]
     assert needs(tmp_path, f"#migration-ignore={ignored}").notes[0].endswith("1 Django app")
+
+
+def test_a_label_does_not_drop_a_folder(tmp_path):
+    """The apps in a folder with that name, or below it, may be installed."""
+    for app in ("blog", "blog/export", "cms/blog"):
+        add_app(tmp_path / app, "0001_a.py")
+    write(tmp_path, "cms/blog/apps.py", text="class A(AppConfig):\n    label = 'cms_blog'")
+    assert ids(tmp_path, "#migration-ignore=blog") == ["export.0001_a", "cms_blog.0001_a"]
+
+
+def test_a_model_named_migration(tmp_path):
+    """The modules beside a package of migrations are not migrations."""
+    add_app(tmp_path / "shop", "0001_a.py")
+    write(tmp_path, "shop/__init__.py", "shop/models.py", text="class Migration(Model): pass")
+    assert ids(tmp_path / "shop") == ["shop.0001_a"]
 
 
 def test_compiled_files(tmp_path):
@@ -158,7 +175,9 @@ STORE = "class Store(AppConfig):\n    label = 'store'\n"
 @pytest.mark.parametrize(
     "files",
     [
-        {"shop/__init__.py": STORE},
+        {"shop/__init__.py": f"PATTERN = '\\d'\n{STORE}"},
+        {"shop/apps.py": f"lazy import json\n{STORE}class B(a{'.a' * 600}): pass"},
+        {"shop/apps.py": STORE, "shop/config.py": STORE.replace("store", "other")},
         {"shop/config.py": f"{STORE}class Menu(Base):\n    label = _('Menu')"},
         {"shop/apps/__init__.py": "from .main import Store", "shop/apps/main.py": STORE},
         {"shop/apps.py": f"{STORE.replace('store', 'old')}class A(Store):\n    label = 'store'"},
@@ -187,6 +206,24 @@ def test_the_label_in_the_dependencies(own, folder, tmp_path):
         text = f"{MIGRATION}    dependencies = [('{own}', '{earlier}'), ('users', '0001_x')]"
         write(tmp_path / folder, f"migrations/{name}.py", text=text)
     assert ids(tmp_path)[0] == f"{own}.0001_a"
+
+
+def test_a_squashed_migration_without_its_originals(tmp_path):
+    """It replaces a name that another app has, too."""
+    lines = "    replaces = [('shop', '0001_a')]\n    dependencies = [('auth', '0001_a')]"
+    add_app(tmp_path / "shop", "0001_all.py", text=MIGRATION + lines)
+    assert ids(tmp_path) == ["shop.0001_all"]
+
+
+def test_dependencies_that_leave_a_doubt(tmp_path):
+    """Another app has a migration with the same name, so the configuration decides."""
+    add_app(tmp_path / "shop", "0001_a.py")
+    text = f"{MIGRATION}    dependencies = [('users', '0001_a'), ('store', '0001_a')]"
+    write(tmp_path, "shop/migrations/0002_b.py", text=text)
+    with pytest.raises(UsageError, match="finds no label"):
+        needs(tmp_path)
+    write(tmp_path, "shop/apps.py", text=STORE)
+    assert ids(tmp_path) == ["store.0001_a", "store.0002_b"]
 
 
 def test_classes_that_inherit_from_each_other(tmp_path):

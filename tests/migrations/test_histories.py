@@ -12,9 +12,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck import reading
+from harness.attempts import single
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict, ready
+from service_precheck.migrations import pending
 from service_precheck.migrations.check import check_migrations
 from service_precheck.migrations.migration import Migration
 from service_precheck.migrations.pending import STALLED_SECONDS
@@ -22,7 +23,6 @@ from service_precheck.migrations.tools import TOOLS
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.sql import Row
 from service_precheck.system import clock
-from service_precheck.targets.target import Target
 from tests.migrations.folders import TRUSTING, write
 
 FLYWAY = "flyway_schema_history (installed_rank, version, type, success)"
@@ -73,8 +73,7 @@ class SqliteSession:
 
 def verdict(options: str, tables: dict[str, str], attempt: Attempt | None = None) -> Verdict:
     """Return the verdict on a database whose tables have these VALUES."""
-    target = reading.parse(f"postgresql://app@db/shop{options}")
-    assert isinstance(target, Target)
+    target = single(f"postgresql://app@db/shop{options}", {})
     with closing(sqlite3.connect(":memory:")) as connection:
         for table, rows in tables.items():
             connection.executescript(f"CREATE TABLE {table}; INSERT INTO {table} VALUES {rows}")
@@ -224,21 +223,29 @@ def write_revisions(folder: Path, **parents: str | None) -> None:
 
 
 @pytest.mark.parametrize(
-    ("current", "is_ready"), [("new", True), ("old1", False), ("old2", False), ("next", False)]
+    ("current", "options", "is_ready"),
+    [
+        ("new", "", True),
+        ("old2", "", False),
+        ("next", "#migration-ignore=archive/", False),
+        ("last", "#migration-ignore=archive/", True),
+    ],
 )
-def test_alembic_subfolders(current, is_ready, tmp_path):
+def test_alembic_subfolders(current, options, is_ready, tmp_path):
     """They count only if the database is at one of their revisions."""
     write_revisions(tmp_path, new=None)
     write_revisions(tmp_path / "archive", old1=None, old2="old1")
+    write(tmp_path, "archive/helpers.py")
     write_revisions(tmp_path / "2027", next="new", last="next")
-    found = verdict(f"#migration-dir={tmp_path}{TRUSTING}", {ALEMBIC: f"('{current}')"})
+    found = verdict(f"#migration-dir={tmp_path}{TRUSTING}{options}", {ALEMBIC: f"('{current}')"})
     assert found.ready == is_ready
 
 
 def test_alembic_with_a_folder_for_each_database(tmp_path):
     """The log names the folder of the missing head, and the path to write."""
-    write_revisions(tmp_path / "postgresql", p1=None, p2="p1")
-    write_revisions(tmp_path / "sqlite", s1=None)
+    # As in Prefect, both histories start with the same id.
+    write_revisions(tmp_path / "postgresql", first=None, p2="first")
+    write_revisions(tmp_path / "sqlite", first=None, s1="first")
     found = verdict(f"#migration-dir={tmp_path}{TRUSTING}", {ALEMBIC: "('p2')"})
     assert f"needs s1 in {tmp_path}/sqlite" in found.seen
     option = found.urgent_hint.rpartition(" ")[2]
@@ -289,6 +296,20 @@ def test_files_that_never_run(tmp_path, monkeypatch):
     assert "the Job" in advice
     assert option == "#migration-ignore=2_b,4_d"
     assert verdict(options + option, {SEQUELIZE: rows}).ready
+
+
+@pytest.mark.parametrize(
+    ("rows", "advice"),
+    [("(1, 1, 'A1700000000000')", "ignore=sqlite/"), ("(1, 1, 'other')", "#column=TABLE.COLUMN")],
+)
+def test_other_late_hints(rows, advice, tmp_path, monkeypatch):
+    """A whole subfolder never runs, or the table has no row for any file."""
+    for number in range(10):
+        name = f"sqlite/{number}.js" if number else "0.js"
+        write(tmp_path, name, text=f"class A170000000000{number} {{}}")
+    monkeypatch.setattr(pending, "STALLED_SECONDS", 0)
+    found = verdict(f"#migration-dir={tmp_path}", {"migrations (id, timestamp, name)": rows})
+    assert found.urgent_hint.endswith(advice)
 
 
 _VALUES = st.none() | st.sampled_from(["t", "1", "0", "BASELINE", "²", "9" * 5000]) | st.text("._a")

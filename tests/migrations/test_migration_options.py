@@ -22,7 +22,11 @@ from tests.migrations.folders import DATABASE, TRUSTING, example_text, heads, id
         ("Flyway", "V10__b.sql V9__a.SQL 2026/V9_1__c.sql V11.sql V12__d.pgsql", "9 9_1 10 11 12"),
         ("Flyway", "V1__a.sql U2__b.sql afterMigrate.sql V3__c.sql.bak .old/V4__d.sql", "1"),
         ("Flyway", "R__view.sql V1__a.sql V2__readme.md V3_c.sql", "1 R__view"),
-        ("Flyway", "V1__A.class V1__A$1.class V2__b.sql V2__b.sql.conf V3_1_C.class", "1 2 3_1"),
+        (
+            "Flyway",
+            "V1__A.class V1__A$1.class V2__b.sql V2__b.sql.conf V3_1_C.class V4D.class",
+            "1 2 3_1",
+        ),
         ("Flyway", "V1__a.sql B5__all.sql", "1"),
         ("Flyway", "B3__all.sql B5__all.sql", "5"),
         ("Prisma", "0_a/migration.sql 1_b/migration.sql 2_c/down.sql lock.toml", "0_a 1_b"),
@@ -56,6 +60,14 @@ def test_the_files_show_the_tool(tool: MigrationTool, tmp_path: Path) -> None:
     (tmp_path / top).symlink_to(f"..data/{top}")
     candidates = needs(tmp_path, "" if tool.history else TRUSTING).candidates
     assert tool in [candidate.tool for candidate in candidates]
+
+
+def test_files_of_another_tool(tmp_path):
+    """They do not make the options of the application's own tool invalid."""
+    write(tmp_path, "alembic/a.py", "alembic/sql/R__view.sql", text="revision = 'a'")
+    assert heads(tmp_path / "alembic") == ["a"]
+    write(tmp_path, "goose/1_a.sql", "goose/2_b.go")
+    assert ids(tmp_path / "goose", "#migration-ignore=1") == ["2"]
 
 
 def test_folders_and_ids_add_up(tmp_path: Path) -> None:

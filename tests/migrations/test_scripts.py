@@ -19,6 +19,8 @@ CLASS, NAME = "Orders1700000000001", "Renamed1700000000002"
         (f'class {CLASS} {{ constructor() {{ f(this, "name", {{\n value: "{NAME}" }}) }} }}', NAME),
         (f"/* class {NAME} {{}} */\nclass {CLASS} {{\n  // name = '{NAME}'\n}}", CLASS),
         (f"class {CLASS} {{ up(q) {{ q.query(`DELETE WHERE name = '{NAME}'`) }} }}", CLASS),
+        (f"var {CLASS} = class {CLASS} {{ name = '{NAME}' }}", NAME),
+        (f"class {CLASS} {{}}\nclass A{CLASS} {{ name = '{NAME}' }}", f"{CLASS} {NAME}"),
         (f"class {NAME} {{}}\nclass {CLASS} {{}}", f"{CLASS} {NAME}"),
     ],
 )
@@ -49,7 +51,7 @@ def test_a_file_without_a_number(text, counts, tmp_path):
     assert ("orders" in ids(tmp_path)) == counts
 
 
-@pytest.mark.parametrize("pattern", ["2_b", "2_b.js", "*_b*", "2_*,other", "db/2_b.js"])
+@pytest.mark.parametrize("pattern", ["2_b", "2_b.js", "*_b*", "2_*,other", "db/2_b.js", "./2_b.js"])
 def test_ignored_files(pattern, tmp_path):
     """A pattern matches an id, or the end of a path."""
     write(tmp_path / "db", "1_a.js", "2_b.js", "12_c.js")

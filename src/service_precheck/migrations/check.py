@@ -5,7 +5,7 @@ can start during an upgrade, and after a rollback.
 """
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, UsageError, blocked
+from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import listed
 from service_precheck.core.verdict import Verdict
@@ -14,11 +14,15 @@ from service_precheck.targets.options.schema import MIGRATION
 from service_precheck.targets.target import Target
 
 from .histories import History, Progress
+from .migration import Migration
 from .needed import NeededMigrations
 from .needs import read_needs
 from .pending import Pending, Stall, behind, first_of, ignoring
 from .revisions import check_revisions
-from .tables import Recorded, SqlSession, read_tables
+from .tables import USE_A_COLUMN, Recorded, SqlSession, read_tables
+
+# For more missing files than this, the hint names their subfolder, if they share one.
+MAX_SINGLE_IGNORED = 7
 
 
 def check_migrations(target: Target, session: SqlSession, attempt: Attempt) -> str:
@@ -40,14 +44,10 @@ def check_migrations(target: Target, session: SqlSession, attempt: Attempt) -> s
 
 
 def _needs(target: Target) -> NeededMigrations:
-    """Return the needs. They stay as they were, even if a later release replaces the files."""
+    """Return the needs from the start. A target without a folder has none, and reads no file."""
     if isinstance(target.from_files, NeededMigrations):
         return target.from_files
-    try:
-        return read_needs(target)
-    except UsageError as error:
-        found = error.errors[0]
-        raise blocked(Cause.LOCAL, found.problem, found.correction) from error
+    return read_needs(target)
 
 
 def _history(table: Recorded) -> History:
@@ -109,11 +109,20 @@ def _check_history(subject: str, table: Recorded, target: Target) -> str | Pendi
         raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
     if app := printable(history.skipped_app(missing[0]), 100):
         seen = f"{subject} has applied nothing for the app {app}, needs {first_of(missing)}"
-    if len(missing) == len(needed):
+    of_files = [each for each in pending if each.id not in target[MIGRATION]]
+    if not of_files:
         return Pending(seen)
-    of_files = (name for name in missing if name not in target[MIGRATION])
-    patterns = dict.fromkeys(history.skipped_app(name) or name for name in of_files)
-    return Pending(seen, tuple(patterns))
+    if len(pending) == len(needed):
+        return Pending(seen, f"it does not write this table as {tool.name} does; {USE_A_COLUMN}")
+    return Pending(seen, f"these never run: add {ignoring(_patterns(of_files, history))}")
+
+
+def _patterns(pending: list[Migration], history: History) -> list[str]:
+    """Return the values of `#migration-ignore=` that leave out some migrations."""
+    subfolders = {migration.subfolder for migration in pending}
+    if len(pending) > MAX_SINGLE_IGNORED and len(subfolders) == 1 and all(subfolders):
+        return [f"{subfolders.pop()}/"]
+    return list(dict.fromkeys(history.skipped_app(each.id) or each.id for each in pending))
 
 
 def _full_id(short_id: str, history: History) -> str:

@@ -145,17 +145,17 @@ def version_of(text: str) -> tuple[int, ...]:
 class FlywayHistory(History):
     """Flyway adds a row after each step. A baseline stands for all versions up to its own.
 
-    A later release may change a repeatable migration, or delete a file, which `repair` then marks.
-    Neither may block an older version. So both count only if the table has no later version than
-    the application's files.
+    A later release may change a repeatable migration, so each checksum that has ever run counts. It
+    may also delete a file, which `repair` then marks. That must not block an older version, so the
+    mark counts only if the table has no later version than the application's files.
     """
 
     def __init__(self, rows: Iterable[Row]) -> None:
         self._versions: dict[tuple[int, ...], str] = {}
         self._deleted: set[tuple[int, ...]] = set()
         self._baseline: tuple[int, ...] | None = None
-        # The names and the versions of the classes that have run.
-        self._classes: set[str | tuple[int, ...]] = set()
+        # The name of each class that has run, by its version.
+        self._classes: dict[tuple[int, ...], str] = {}
         # Each checksum with which a repeatable migration has run, by its description.
         self._checksums: dict[str, set[str]] = {}
         super().__init__(rows)
@@ -185,7 +185,7 @@ class FlywayHistory(History):
         if kind.endswith("BASELINE"):
             self._baseline = version
         elif kind != "SQL":
-            self._classes |= {script.rpartition(".")[2], version}
+            self._classes[version] = script.rpartition(".")[2]
 
     def missing(self, needed: Sequence[Migration]) -> list[Migration]:
         once = (each for each in needed if each.kind is not Kind.AFTER_EACH_CHANGE)
@@ -197,7 +197,7 @@ class FlywayHistory(History):
         if migration.kind is Kind.AFTER_EACH_CHANGE:
             description = migration.id.removeprefix("R__").replace("_", " ")
             checksums = self._checksums.get(description, set())
-            if is_ahead or migration.checksum is None:
+            if migration.checksum is None:
                 return bool(checksums)
             return str(migration.checksum) in checksums
         version = version_of(migration.id)
@@ -209,7 +209,7 @@ class FlywayHistory(History):
             return False
         # A class may state another version than its name shows, and leave that one to an SQL file.
         if migration.java_class:
-            return not self._classes.isdisjoint({migration.java_class, version})
+            return version in self._classes or migration.java_class in self._classes.values()
         return version in self._versions
 
     def latest(self, needed: str) -> str:

@@ -19,6 +19,7 @@ class Migration(NamedTuple):
     java_class: the name of the class, if Flyway runs it as one.
     checksum: Flyway's checksum of a repeatable migration, or None if the gate cannot compute it.
     timestamp: the time in Drizzle's journal, in milliseconds.
+    subfolder: where TypeORM's file is below the folder, or "".
     """
 
     id: str
@@ -27,3 +28,4 @@ class Migration(NamedTuple):
     java_class: str = ""
     checksum: int | None = None
     timestamp: int = 0
+    subfolder: str = ""

@@ -12,7 +12,7 @@ from service_precheck.targets.target import Target
 from service_precheck.targets.values import LINE, ValueKind, choice
 
 from .migration import Migration
-from .tools import BY_NAME, TOOLS, MigrationTool
+from .tools import ALEMBIC, BY_NAME, TOOLS, MigrationTool
 
 if TYPE_CHECKING:
     from .needed import NeededMigrations
@@ -53,7 +53,8 @@ def read_needs(target: Target) -> NeededMigrations:
     tools = [tool for tool in TOOLS if target[MIGRATION_TOOL] in ("", tool.name.lower())]
     ignored = [pattern for text in target[MIGRATION_IGNORE] for pattern in text.split(",")]
     found = read_all(target[MIGRATION_DIR], tools, ignored)
-    likeliest = next(iter(found))
+    is_alembic = target[ON_UNKNOWN_REVISION] and ALEMBIC in found
+    likeliest = ALEMBIC if is_alembic else next(iter(found))
     if error := next(_errors_for(likeliest, target), None):
         raise UsageError(error)
     named = tuple(map(Migration, target[MIGRATION]))
@@ -141,7 +142,7 @@ def _read_table(text: str) -> str:
 MIGRATION_IGNORE = Option(
     "migration-ignore",
     ValueKind("PATTERN", LINE.read),
-    "migrations in those folders that never run: ids, files, subfolders or Django apps, with "
+    "migrations in those folders that never run: ids, files, Django's labels or SUBFOLDER/, with "
     "commas between them; * is a wildcard",
     many=True,
 )

@@ -11,21 +11,17 @@ from service_precheck.net.sql import WHO_MIGRATES
 from service_precheck.system import clock
 from service_precheck.targets.spelling import quoted
 
-# After this many seconds without progress, the hint shows how to leave out files.
+# After this many seconds without progress, the hint doubts that the files will ever run.
 STALLED_SECONDS = 180.0
 # A verdict cuts a longer hint.
 _MAX_PATTERNS_LENGTH = 340
 
 
 class Pending(NamedTuple):
-    """What the database lacks.
-
-    patterns: the values of `#migration-ignore=` that would leave it out. There are none unless the
-        tool has completed other migrations from the same files.
-    """
+    """What the database lacks. `late_advice` is for a Job that has succeeded nevertheless."""
 
     seen: str
-    patterns: tuple[str, ...] = ()
+    late_advice: str = "check that it migrates this database, with the same files"
 
 
 class Stall:
@@ -39,12 +35,11 @@ class Stall:
         """Return the verdict. A file that never runs looks the same as one that has yet to."""
         if pending != self._pending:
             self._pending, self._since = pending, clock.monotonic()
-        if not pending.patterns or clock.monotonic() - self._since < STALLED_SECONDS:
+        if clock.monotonic() - self._since < STALLED_SECONDS:
             return Verdict(Cause.MIGRATION_PENDING, pending.seen, WHO_MIGRATES)
         hint = (
             f"no progress for {duration(STALLED_SECONDS)}, so read the log of the Job that "
-            "migrates; if it has succeeded, these never run: "
-            f"add {ignoring(pending.patterns)}"
+            f"migrates; if it has succeeded, {pending.late_advice}"
         )
         return Verdict(Cause.MIGRATION_PENDING, pending.seen, hint, urgent=True)
 

@@ -41,16 +41,15 @@ def check_revisions(
 def _reject_other_histories(
     subject: str, current: list[str], revisions: Revisions, heads: list[str]
 ) -> None:
-    """Raise NotReady if a missing head has nothing in common with the database.
+    """Raise NotReady if a missing head is in another folder, and follows no current revision.
 
     Some applications have one folder for each kind of database, each with its own history.
     """
-    applied = revisions.applied(current)
-    used = {revisions.folders[name] for name in applied}
+    used = {revisions.folders[name] for name in current if name in revisions.folders}
     foreign = [
         head
         for head in heads
-        if revisions.folders[head] not in used and applied.isdisjoint(revisions.applied([head]))
+        if revisions.folders[head] not in used and revisions.applied([head]).isdisjoint(current)
     ]
     if not used or not foreign:
         return
@@ -60,5 +59,7 @@ def _reject_other_histories(
     hint = f"{WHO_MIGRATES}; if only one folder is for this database, write #migration-dir={own}"
     if len(used) > 1:
         other = printable(quoted(revisions.folders[foreign[0]].rpartition("/")[2]), 200)
-        hint = f"{WHO_MIGRATES}; if a folder is for another database, add #migration-ignore={other}"
+        hint = (
+            f"{WHO_MIGRATES}; if a folder is for another database, add #migration-ignore={other}/"
+        )
     raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))

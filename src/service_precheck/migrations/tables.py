@@ -14,7 +14,7 @@ from .needed import Candidate, NeededMigrations
 from .needs import TABLE_PATTERN
 from .tools import TOOLS, MigrationTool
 
-_USE_A_COLUMN = "replace the options for migrations with #column=TABLE.COLUMN"
+USE_A_COLUMN = "replace the options for migrations with #column=TABLE.COLUMN"
 
 
 class SqlSession(Protocol):
@@ -96,7 +96,7 @@ def _read_table(
         raise
     if len(rows) >= MAX_ALL_ROWS:
         seen = f"{session.peer} has {MAX_ALL_ROWS} rows or more in {table}, which is too many"
-        raise blocked(Cause.UNSUPPORTED, seen, _USE_A_COLUMN)
+        raise blocked(Cause.UNSUPPORTED, seen, USE_A_COLUMN)
     _check_width(session, rows, len(tool.values))
     return rows
 
@@ -138,7 +138,7 @@ def _choose(
         matches = [table for table in fitting if table.is_visible]
     if len(matches) > 1:
         seen = f"{session.peer} has several tables of {tool.name}: {', '.join(map(str, matches))}"
-        raise _urgent(seen, _USE_A_COLUMN)
+        raise _urgent(seen, USE_A_COLUMN)
     return matches[0] if matches else None
 
 
@@ -153,13 +153,13 @@ def _no_table(session: SqlSession, needs: NeededMigrations, tables: list[_Table]
     if other := _likeliest(tools, names, tables):
         place = "is in another schema" if other.name.lower() in names else "has another name"
         can_be_named = TABLE_PATTERN.fullmatch(str(other))
-        change = f"write #migration-table={other}" if can_be_named else _USE_A_COLUMN
+        change = f"write #migration-table={other}" if can_be_named else USE_A_COLUMN
         hint = f"if that table belongs to this application, {change}"
         return _urgent(f"{seen}; {other} {place}", hint)
     for table in tables:
         if table.name.lower() in names and table.is_in_current_schema:
             seen = f"{session.peer} has the table {table}, but not with the columns of {owners}"
-            return _urgent(seen, f"if the application migrates with another tool, {_USE_A_COLUMN}")
+            return _urgent(seen, f"if the application migrates with another tool, {USE_A_COLUMN}")
     renamed = "" if needs.table else "if its table has another name, add #migration-table=NAME"
     hint = "; ".join(filter(None, (WHO_MIGRATES, renamed, session.missing_table_hint)))
     return blocked(Cause.MIGRATION_PENDING, seen, hint)

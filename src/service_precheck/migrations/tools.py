@@ -58,7 +58,7 @@ _NUMBER = f"(?P<id>{NUMBER.pattern})"
 _SCRIPT = rf"(?P<id>[^/]+)(?<!\.d)(?<!\.test)(?<!\.spec)\.(?:{'|'.join(SCRIPT_SUFFIXES)})"
 _EXPORTS_UP = (
     r"\bexports\.up\b|\bexport (?:async |function |const |let |var )+up\b"
-    r"|(?:\bmodule\.exports ?=|\bexport(?: default)?) ?\{(?s:.{0,2000}?)\bup\s*[(:,}]"
+    r"|\A(?s:(?>.*?\b(?:module\.exports ?=|export(?: default)?) ?\{).*\bup ?[(:,}])"
 )
 _ONE_WAY_SQL = r"(?<!\.up)(?<!\.down)\.sql"
 _IN_ITS_FOLDER = r"(?P<id>[^/]+)/migration\.sql"

@@ -45,7 +45,7 @@ class Project(NamedTuple):
 WAGTAIL = Project(
     "wagtail wagtail.admin wagtail.documents wagtail.embeds wagtail.images wagtail.search "
     "wagtail.users taggit",
-    ("wagtail/migrations", "wagtail#migration-ignore=contrib,project_template"),
+    ("wagtail/migrations", "wagtail#migration-ignore=contrib/,project_template/"),
     "wagtailcore",
     "0001_squashed_0016_change_page_url_path_to_text_field",
     "0004_page_locked",

@@ -54,10 +54,10 @@ def read_revisions(folder: Folder) -> list[Revision]:
         else:
             helpers.append((location, path))
     locations = {revision.folder for revision in revisions}
-    for location, path in helpers:
-        if location in locations:
-            raise _no_revision(path)
     nested = {inner for inner in locations if not locations.isdisjoint(_parents(inner))}
+    for location, path in helpers:
+        if location in locations and location not in nested:
+            raise _no_revision(path)
     return [
         revision._replace(is_nested=True) if revision.folder in nested else revision
         for revision in revisions

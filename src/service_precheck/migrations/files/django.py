@@ -30,7 +30,7 @@ class Module(NamedTuple):
     """What the gate needs from one file.
 
     has_class: True if it surely defines a migration.
-    mentions: the label and the name of each migration that it depends on or replaces.
+    mentions: the label and the name of each migration that it depends on.
     """
 
     name: str
@@ -38,6 +38,11 @@ class Module(NamedTuple):
     may_have_class: bool
     replaces: tuple[str, ...]
     mentions: list[tuple[str, str]]
+
+    @property
+    def names(self) -> set[str]:
+        """The names by which other migrations may depend on this one."""
+        return {self.name, *(replaced.partition(".")[2] for replaced in self.replaces)}
 
 
 class App(NamedTuple):
@@ -71,7 +76,11 @@ def _packages(folder: Folder) -> dict[str, dict[str, str]]:
         if not package or (name == PACKAGE and set(parents).isdisjoint(TESTS)):
             # The names are sorted, so a source file comes before its compiled form.
             packages[package].setdefault(found["id"], found[0])
-    return {package: names for package, names in packages.items() if _is_regular(package, folder)}
+    regular = {
+        package: names for package, names in packages.items() if _is_regular(package, folder)
+    }
+    # With apps below it, the folder itself contains the project's other modules.
+    return {package: names for package, names in regular.items() if package} or regular
 
 
 def _is_regular(package: str, folder: Folder) -> bool:
@@ -86,7 +95,9 @@ def _read_module(name: str, file: str, folder: Folder) -> Module:
     if file.endswith(".pyc"):
         return Module(name, may_have_class, may_have_class, (), [])
     has_class = bool(_MIGRATION_CLASS.search(source))
-    return Module(name, has_class, may_have_class, _replaced(source), _PAIR.findall(source))
+    return Module(
+        name, has_class, may_have_class, _replaced(source), _PAIR.findall(_REPLACES.sub("", source))
+    )
 
 
 def _replaced(source: str) -> tuple[str, ...]:
@@ -100,14 +111,11 @@ def _replaced(source: str) -> tuple[str, ...]:
 
 def read_migrations(app: App) -> list[Migration]:
     """Return the migrations of an app, with ids such as `shop.0002_notes`."""
-    names = {module.name for module in app.modules}
-    # Each migration but the first one depends on an earlier one, and so names the app.
-    mentioned = [
-        label
-        for module in app.modules
-        for label, name in module.mentions
-        if name in names and name != module.name
-    ]
+    names = set[str]().union(*(module.names for module in app.modules))
+    mentioned: list[str] = []
+    for module in app.modules:
+        own = module.names
+        mentioned += {label for label, name in module.mentions if name in names and name not in own}
     label = label_of(app.path, mentioned)
     return [Migration(f"{label}.{module.name}", replaces=module.replaces) for module in app.modules]
 

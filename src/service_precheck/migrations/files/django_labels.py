@@ -2,13 +2,18 @@
 
 It is the attribute `label` of the app's `AppConfig`, which may inherit it. The default is the name
 of the app's folder. See "Applications" in Django's documentation. The functions raise UsageError.
+
+Each migration but the first depends on an earlier one, and so contains the label. Only if that
+leaves a doubt does this module read the configuration.
 """
 
 import ast
 import os
 import re
+import warnings
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from functools import cache
 from typing import NamedTuple
 
 from service_precheck.core.errors import UsageError, invalid
@@ -18,8 +23,10 @@ from .listing import entries, read_file, read_source
 
 # The gate follows at most this many classes and imports from one class.
 MAX_STEPS = 50
-_USUAL_PLACES = re.compile(r"apps|(__init__|\w*(app|config)\w*)\.py")
+_OTHER_PLACES = re.compile(r"apps|(__init__|app|app_?config|config)\.py")
 _MODULES = re.compile(r"\w+\.py")
+# The application's Python may be newer than ours.
+_LAZY = re.compile(r"^lazy (?=import|from)", re.MULTILINE)
 
 
 class _Module(NamedTuple):
@@ -39,87 +46,70 @@ class _Class(NamedTuple):
     @property
     def bases(self) -> list[str]:
         """The dotted names of its base classes."""
-        return [ast.unparse(base) for base in self.definition.bases]
+        return [_dotted(base) for base in self.definition.bases]
 
 
 def label_of(app: str, mentioned: Sequence[str]) -> str:
     """Return the label of the app in a folder.
 
-    `mentioned` has a label for each dependency that may lead from one of the app's migrations to
-    another. These decide if the app's own files set no label: it may come from somewhere else.
+    `mentioned` has a label for each migration that depends on one with a name like the app's own.
+    Another app may have such a name, too, above all `0001_initial`.
     """
-    declared = _declared_labels(app)
-    if len(declared) > 1:
-        raise _unknown_label(f"the app {app} has several labels")
-    if declared:
-        return declared.pop()
-    name = os.path.basename(app)
-    if mentioned and name not in mentioned:
-        return Counter(mentioned).most_common(1)[0][0]
-    if not mentioned and _has_compiled_label(app):
-        raise _unknown_label(f"the gate cannot read the label in {app}/apps.pyc")
-    if not name.isidentifier():
+    match Counter(mentioned).most_common(2):
+        case [(label, _)]:
+            return label
+        case [(label, most), (_, fewer)] if most > fewer + 1:
+            return label
+    label = _declared_label(app) or os.path.basename(app)
+    if mentioned and label not in mentioned:
+        raise _unknown_label(f"the gate finds no label for the app {app}")
+    if not label.isidentifier():
         advice = "copy or mount the project's folder, and name it instead of its migrations"
         raise invalid(f"the folder {app} is not a Django app", advice)
-    return name
+    return label
 
 
-def _has_compiled_label(app: str) -> bool:
-    path = behind_absolute_links(os.path.join(app, "apps.pyc"))
-    if not os.path.exists(path) or os.path.exists(path.removesuffix("c")):
-        return False
+def _declared_label(app: str) -> str:
+    """Return the label of the app's configuration, or ""."""
+    source = _Source()
+    usual = behind_absolute_links(os.path.join(app, "apps.py"))
+    if os.path.lexists(usual):
+        lineages = source.lineages(usual)
+    else:
+        _reject_compiled_label(f"{usual}c")
+        lineages = []
+    if not (labels := _labels(lineages)):
+        others = (each for path in _other_places(app) for each in source.lineages(path))
+        labels = _labels(list(filter(_is_configuration, others)))
+    if len(labels) > 1:
+        raise _unknown_label(f"the app {app} has several labels")
+    return labels.pop() if labels else ""
+
+
+def _reject_compiled_label(path: str) -> None:
     # Each version of Python stores a short name after its length.
-    return b"\x05label" in read_file(path)
+    if os.path.exists(path) and b"\x05label" in read_file(path):
+        raise invalid(f"the gate cannot read the label in {path}", "keep apps.py in the image")
 
 
-def _declared_labels(app: str) -> set[str]:
-    """Return the labels of the app's configurations, apart from those that a subclass replaces."""
-    lineages = []
-    for module in map(_parse, _files_with_configurations(app)):
-        for definition in module.classes.values():
-            lineage = _lineage(_Class(definition, module))
-            # Outside of this file, forms and menus have labels, too.
-            is_usual = os.path.basename(module.path) == "apps.py"
-            if is_usual or any(b.endswith("AppConfig") for each in lineage for b in each.bases):
-                lineages.append(lineage)
-    inherited = {_identity(base) for lineage in lineages for base in lineage[1:]}
-    final = (lineage for lineage in lineages if _identity(lineage[0]) not in inherited)
-    return {next(filter(None, map(_own_label, lineage)), "") for lineage in final} - {""}
-
-
-def _identity(found: _Class) -> tuple[str, str]:
-    return found.module.path, found.definition.name
-
-
-def _files_with_configurations(app: str) -> Iterator[str]:
-    for entry in entries(app, _USUAL_PLACES):
+def _other_places(app: str) -> Iterator[str]:
+    for entry in entries(app, _OTHER_PLACES):
         if entry.is_folder:
             yield from (inner.path for inner in entries(entry.path, _MODULES))
-        elif entry.name != "apps":
+        else:
             yield entry.path
 
 
-def _lineage(start: _Class) -> list[_Class]:
-    """Return a class, and those of its ancestors whose files are nearby."""
-    lineage: list[_Class] = []
-    unvisited = [start]
-    while unvisited and len(lineage) < MAX_STEPS:
-        lineage.append(child := unvisited.pop())
-        bases = (_base(child, name) for name in reversed(child.bases))
-        unvisited += filter(None, bases)
-    return lineage
+def _is_configuration(lineage: list[_Class]) -> bool:
+    """Return False for forms and menus, which have labels, too."""
+    return any(base.endswith("AppConfig") for each in lineage for base in each.bases)
 
 
-def _base(child: _Class, name: str) -> _Class | None:
-    module = child.module
-    for _ in range(MAX_STEPS):
-        definition = module.classes.get(name)
-        if definition and definition is not child.definition:
-            return _Class(definition, module)
-        if not (imported := _imported(module, name)):
-            break
-        module, name = imported
-    return None
+def _labels(lineages: list[list[_Class]]) -> set[str]:
+    """Return the labels of some classes, apart from those that a subclass replaces."""
+    inherited = {base.definition for lineage in lineages for base in lineage[1:]}
+    final = (lineage for lineage in lineages if lineage[0].definition not in inherited)
+    return {next(filter(None, map(_own_label, lineage)), "") for lineage in final} - {""}
 
 
 def _own_label(found: _Class) -> str:
@@ -135,8 +125,40 @@ def _own_label(found: _Class) -> str:
     return ""
 
 
-def _imported(module: _Module, name: str) -> tuple[_Module, str] | None:
-    """Return the module from which a dotted name comes, and its name there, if it is nearby."""
+class _Source:
+    """Follows classes to their bases through a project's files, and parses each file once."""
+
+    def __init__(self) -> None:
+        self._module = cache(_parse)
+
+    def lineages(self, path: str) -> list[list[_Class]]:
+        """Return each class in a file, followed by those of its ancestors that are nearby."""
+        module = self._module(path)
+        return [self._lineage(_Class(each, module)) for each in module.classes.values()]
+
+    def _lineage(self, start: _Class) -> list[_Class]:
+        lineage: list[_Class] = []
+        unvisited = [start]
+        while unvisited and len(lineage) < MAX_STEPS:
+            lineage.append(child := unvisited.pop())
+            unvisited += filter(None, (self._base(child, name) for name in reversed(child.bases)))
+        return lineage
+
+    def _base(self, child: _Class, name: str) -> _Class | None:
+        module = child.module
+        for _ in range(MAX_STEPS):
+            definition = module.classes.get(name)
+            if definition and definition is not child.definition:
+                return _Class(definition, module)
+            if not (imported := _imported(module, name)):
+                break
+            path, name = imported
+            module = self._module(path)
+        return None
+
+
+def _imported(module: _Module, name: str) -> tuple[str, str] | None:
+    """Return the file from which a dotted name comes, and its name there, if it is nearby."""
     first, dot, rest = name.partition(".")
     if first not in module.imports:
         return None
@@ -149,7 +171,7 @@ def _imported(module: _Module, name: str) -> tuple[_Module, str] | None:
         base = os.path.join(root, *packages)
         for path in map(behind_absolute_links, (f"{base}/__init__.py", f"{base}.py")):
             if os.path.isfile(path):
-                return _parse(path), name
+                return path, name
     return None
 
 
@@ -163,7 +185,8 @@ def _parse(path: str) -> _Module:
     module = _Module(path, {}, {})
     source = read_source(path)
     try:
-        tree = ast.parse(source)
+        with warnings.catch_warnings(action="ignore"):
+            tree = ast.parse(_LAZY.sub("", source))
     except SyntaxError, ValueError, RecursionError, MemoryError:
         if "label" in source and "Config" in source:
             raise _unknown_label(f"the gate cannot parse {path}") from None
@@ -182,18 +205,29 @@ def _parse(path: str) -> _Module:
     return module
 
 
-def _outer_statements(node: ast.AST) -> Iterator[ast.AST]:
-    """Yield the statements that are outside of classes and functions."""
-    for child in ast.iter_child_nodes(node):
-        if isinstance(child, ast.If | ast.Try | ast.ExceptHandler):
-            yield from _outer_statements(child)
+def _outer_statements(tree: ast.AST) -> Iterator[ast.AST]:
+    """Yield the statements that are outside of classes and functions, in their order."""
+    unvisited = [tree]
+    while unvisited:
+        node = unvisited.pop()
+        if isinstance(node, ast.Module | ast.If | ast.Try | ast.ExceptHandler):
+            unvisited += reversed(list(ast.iter_child_nodes(node)))
         else:
-            yield child
+            yield node
+
+
+def _dotted(node: ast.expr) -> str:
+    """Return a name such as `apps.AppConfig`, or "" for another expression."""
+    parts = []
+    while isinstance(node, ast.Attribute):
+        parts.append(node.attr)
+        node = node.value
+    return ".".join([node.id, *reversed(parts)]) if isinstance(node, ast.Name) else ""
 
 
 def _unknown_label(problem: str) -> UsageError:
     advice = (
-        'write one label = "NAME" there, because the gate executes no file; or leave out this '
-        "app with #migration-ignore=FOLDER, and name its migration with #migration=LABEL.NAME"
+        'write one label = "NAME" in its apps.py, because the gate executes no file; or replace '
+        "this app with #migration-ignore=FOLDER/ and #migration=LABEL.NAME"
     )
     return invalid(problem, advice)

@@ -27,7 +27,8 @@ def read_migrations(folder: Folder) -> list[Migration]:
             repeatable.append(Migration(name, Kind.AFTER_EACH_CHANGE, checksum=checksum))
             continue
         parts = _VERSIONED.fullmatch(name)
-        if not parts or not (is_class or parts["rest"][:2] in ("", "__")):
+        separator = "_" if is_class else "__"
+        if not parts or (parts["rest"] and not parts["rest"].startswith(separator)):
             continue
         if parts["prefix"] == "B":
             baselines.append(Migration(parts["version"], Kind.IN_A_NEW_DATABASE))

@@ -1,8 +1,8 @@
 """Read the folders in `#migration-dir=` as each tool would. The functions raise UsageError."""
 
-import os
 import re
 from collections.abc import Callable, Iterator, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 from service_precheck.core.errors import UsageError, invalid
@@ -20,10 +20,12 @@ from service_precheck.migrations.tools import (
 )
 
 from . import alembic, django, drizzle, flyway, typeorm
-from .listing import MOUNT, Folder, Ignored, has_installed_packages, list_folder, matching_folders
+from .listing import MOUNT, Folder, Ignored, list_folder, matching_folders
 
 # A note names at most this many subfolders.
 MAX_NAMED = 5
+# For Django, this end of a pattern means all apps of the project, also the nested ones.
+_EACH_APP = re.compile(r"(?<![^/])\*/migrations/?\Z")
 # The names of the files are not enough for these tools.
 _READERS: dict[MigrationTool, Callable[[Folder], list[Migration]]] = {
     FLYWAY: flyway.read_migrations,
@@ -43,11 +45,6 @@ class MigrationFiles(NamedTuple):
     revisions: tuple[Revision, ...] = ()
     folders: tuple[str, ...] = ()
     skipped: tuple[str, ...] = ()
-
-    @property
-    def is_empty(self) -> bool:
-        """True if the tool would run nothing."""
-        return not (self.migrations or self.revisions)
 
     def without(self, ignored: Ignored, tool: MigrationTool) -> MigrationFiles:
         """Return the files whose ids, or whose Django apps, no pattern matches."""
@@ -84,52 +81,46 @@ def read_all(
 ) -> dict[MigrationTool, MigrationFiles]:
     """Return the files of those `tools` that have some for each pattern. At least one must."""
     ignored = Ignored(ignored_patterns)
-    found = {tool: MigrationFiles() for tool in tools if tool.files or not patterns}
+    found = dict.fromkeys(tools, MigrationFiles())
     for pattern in patterns:
-        further = _read_pattern(pattern, list(found), ignored)
+        readable = [tool for tool in found if tool.files]
+        further = _read_pattern(pattern, readable, ignored)
         found = {tool: found[tool].plus(files) for tool, files in further.items()}
-    if not ignored.is_used:
-        return found
-    found = {tool: files.without(ignored, tool) for tool, files in found.items()}
-    if any(files.is_empty for files in found.values()):
+    if ignored.is_used:
+        found = _not_empty({tool: files.without(ignored, tool) for tool, files in found.items()})
+    if not found:
         raise invalid("#migration-ignore= leaves no migration", "write a narrower pattern")
     return found
+
+
+def _not_empty(found: dict[MigrationTool, MigrationFiles]) -> dict[MigrationTool, MigrationFiles]:
+    return {tool: files for tool, files in found.items() if files.migrations or files.revisions}
 
 
 def _read_pattern(
     pattern: str, tools: Sequence[MigrationTool], ignored: Ignored
 ) -> dict[MigrationTool, MigrationFiles]:
-    folders = [list_folder(path, ignored) for path in matching_folders(pattern, ignored)]
+    folders = _list(pattern, ignored)
     if not any(folder.files for folder in folders) and not ignored.is_used:
         raise invalid(f"the folder {pattern} is empty", MOUNT)
-    apps = [app for folder in folders for app in django.find_apps(folder) if DJANGO in tools]
-    # A project also contains many other files, which may look like migrations.
-    if any(app.shows_django for app in apps) or (apps and len(tools) == 1):
-        found = {DJANGO: _read_apps(apps + _nested_apps(pattern, ignored))}
+    # A Django project also contains many other files, which may look like migrations.
+    if tools == [DJANGO] or (DJANGO in tools and any(app.shows_django for app in _apps(folders))):
+        project, is_for_each_app = _EACH_APP.subn("", pattern)
+        apps = _apps(_list(project or ".", ignored) if is_for_each_app else folders)
+        found = {DJANGO: MigrationFiles(tuple(chain(*map(django.read_migrations, apps))))}
     else:
         found = {tool: _read_as(tool, folders) for tool in tools if tool is not DJANGO}
-    found = {tool: files for tool, files in found.items() if not files.is_empty}
-    if not found:
+    if not (found := _not_empty(found)):
         raise _no_migrations(pattern, tools, ignored)
     return found
 
 
-def _nested_apps(pattern: str, ignored: Ignored) -> list[django.App]:
-    """Return the apps at any depth for a pattern such as `shop/*/migrations`."""
-    parents, name = os.path.split(os.path.normpath(pattern))
-    if name != django.PACKAGE or "*" not in parents:
-        return []
-    return [
-        app
-        for parent in matching_folders(parents, ignored)
-        if os.path.basename(parent) not in django.TESTS and not has_installed_packages(parent)
-        for app in django.find_apps(list_folder(parent, ignored))
-    ]
+def _list(pattern: str, ignored: Ignored) -> list[Folder]:
+    return [list_folder(path, ignored) for path in matching_folders(pattern, ignored)]
 
 
-def _read_apps(apps: list[django.App]) -> MigrationFiles:
-    distinct = sorted({app.path: app for app in apps}.values())
-    return MigrationFiles(tuple(each for app in distinct for each in django.read_migrations(app)))
+def _apps(folders: list[Folder]) -> Iterator[django.App]:
+    return (app for folder in folders for app in django.find_apps(folder))
 
 
 def _read_as(tool: MigrationTool, folders: list[Folder]) -> MigrationFiles:
@@ -170,10 +161,9 @@ def _skipped_subfolders(tool: MigrationTool, folder: Folder) -> Iterator[str]:
 
 
 def _no_migrations(pattern: str, tools: Sequence[MigrationTool], ignored: Ignored) -> UsageError:
-    names = list(dict.fromkeys(tool.name for tool in tools))
-    wanted = f"of {listed(names, 'or')}" if len(names) <= MAX_NAMED else "that the gate can read"
+    names = listed(dict.fromkeys(tool.name for tool in tools), "or")
     guide = documentation("guides/migrations")
     advice = f"name the folder that directly contains them; for other tools, see {guide}"
     if ignored.is_used:
         advice = f"check #migration-ignore=, and {advice}"
-    return invalid(f"the folder {pattern} contains no migrations {wanted}", advice)
+    return invalid(f"the folder {pattern} contains no migrations of {names}", advice)

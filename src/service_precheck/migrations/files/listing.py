@@ -26,7 +26,7 @@ _INSTALLED = ("node_modules", "site-packages", "dist-packages")
 # `pip install --target` accepts any folder, but leaves the packages' metadata there.
 _METADATA = ".dist-info"
 _LEADS_NOWHERE = errno.ENOENT, errno.ENOTDIR, errno.ELOOP
-_NARROW = "name the folder with only the migrations, or add #migration-ignore=SUBFOLDER"
+_NARROW = "name the folder with only the migrations, or add #migration-ignore=SUBFOLDER/"
 
 
 class Folder(NamedTuple):
@@ -54,16 +54,24 @@ class Entry(NamedTuple):
 
 
 class Ignored:
-    """The patterns of `#migration-ignore=`."""
+    """The patterns of `#migration-ignore=`. Each matches an id, or the last parts of a path.
+
+    A folder's path ends with `/`. So a Django app's label never drops another app in a folder with
+    that name, or below it.
+    """
 
     def __init__(self, patterns: Iterable[str]) -> None:
-        alternatives = "|".join(_wildcards(pattern.strip("/")) for pattern in patterns)
-        self._pattern = re.compile(f"(?:^|/)(?:{alternatives})\\Z") if alternatives else None
+        cleaned = (pattern.strip().removeprefix("./").lstrip("/") for pattern in patterns)
+        alternatives = "|".join(map(_wildcards, filter(None, cleaned)))
+        self._pattern = re.compile(rf"(?:^|/)(?:{alternatives})\Z") if alternatives else None
         self.is_used = bool(alternatives)
 
     def __contains__(self, name: str) -> bool:
-        """Return True if a pattern matches an id, or the last parts of a path."""
         return bool(self._pattern and self._pattern.search(name))
+
+    def drops(self, parent: str, entry: Entry) -> bool:
+        """Return True if a pattern matches an entry of a folder."""
+        return self.is_used and f"{parent}/{entry.name}{'/' if entry.is_folder else ''}" in self
 
 
 def _wildcards(pattern: str) -> str:
@@ -94,7 +102,7 @@ def matching_folders(pattern: str, ignored: Ignored) -> list[str]:
             os.path.normpath(os.path.join(parent, entry.name))
             for parent in folders
             for entry in entries(parent, wanted)
-            if entry.is_folder and f"{parent}/{entry.name}" not in ignored
+            if entry.is_folder and not ignored.drops(parent, entry)
         ]
         _check_count(pattern, len(folders))
     if not folders:
@@ -121,10 +129,11 @@ def list_folder(path: str, ignored: Ignored) -> Folder:
         _check_count(path, count)
         if prefix and any(entry.name.endswith(_METADATA) for entry in found):
             continue
+        parent = f"{path}/{prefix}".removesuffix("/")
         for entry in found:
-            name = prefix + entry.name
-            if entry.name in _INSTALLED or f"{path}/{name}" in ignored:
+            if entry.name in _INSTALLED or ignored.drops(parent, entry):
                 continue
+            name = prefix + entry.name
             if not entry.is_folder:
                 files[name] = entry.path
             elif not entry.is_link:
@@ -132,12 +141,6 @@ def list_folder(path: str, ignored: Ignored) -> Folder:
             elif (destination := os.path.realpath(entry.path)) not in followed:
                 unlisted.append((entry.path, f"{name}/", followed | {destination}))
     return Folder(path, dict(sorted(files.items())))
-
-
-def has_installed_packages(folder: str) -> bool:
-    """Return True for a folder that `list_folder` skips if it is below another one."""
-    metadata = re.compile(f".*{re.escape(_METADATA)}")
-    return os.path.basename(folder) in _INSTALLED or any(entries(folder, metadata))
 
 
 def entries(folder: str, wanted: re.Pattern[str]) -> Iterator[Entry]:
@@ -198,7 +201,9 @@ def _reject(error: OSError) -> NoReturn:
     if isinstance(error, FileNotFoundError):
         _reject_missing(error.filename, error.filename)
     app_image.require_readable(error.filename)
-    advice = "name a folder that the gate's user may read, or add #migration-ignore=SUBFOLDER"
+    advice = "name a folder that the gate's user may read, or add #migration-ignore=SUBFOLDER/"
+    if isinstance(error, NotADirectoryError):
+        advice = "name the folder that contains the file"
     raise invalid(f"the gate cannot list {error.filename}: {error.strerror}", advice)
 
 

@@ -21,17 +21,22 @@ _PROPERTY = re.compile(
     """,
     re.MULTILINE | re.VERBOSE,
 )
-# Compilers also turn a class into a function, or assign it to a variable.
-_CLASS = re.compile(r"\b(?:class|function|var) (\w{1,255}[0-9]{13})\b")
+# Compilers also turn a class into a function, or assign it to a variable. We split before
+# each class with a name, so a variable at the end of a part only repeats that name.
+_CLASS = re.compile(r"\b(?:class|function|var) (\w{1,255}[0-9]{13})\b(?! = \Z)")
+_BEFORE_A_CLASS = re.compile(r"(?=\bclass \w{1,255}[0-9]{13}\b)")
 _COMMENT = re.compile(r"^[ \t]*(?://.*|/\*(?s:.*?)(?:\*/|\Z))", re.MULTILINE)
 
 
 def read_migrations(folder: Folder) -> list[Migration]:
     """Return the migrations in a folder, the oldest first. Raises UsageError."""
-    names: list[str] = []
+    subfolders: dict[str, str] = {}
     for file in filter(re.compile(TYPEORM.files).fullmatch, folder.files):
         source = folder.read(file)
-        if _TIMESTAMP.search(source):
-            code = _COMMENT.sub("", source)
-            names += _PROPERTY.findall(code) or _CLASS.findall(code)
-    return [Migration(name) for name in sorted(names, key=lambda name: name[-13:])]
+        if not _TIMESTAMP.search(source):
+            continue
+        for code in _BEFORE_A_CLASS.split(_COMMENT.sub("", source)):
+            for name in _PROPERTY.findall(code) or _CLASS.findall(code):
+                subfolders[name] = file.rpartition("/")[0]
+    names = sorted(subfolders, key=lambda name: name[-13:])
+    return [Migration(name, subfolder=subfolders[name]) for name in names]
