@@ -19,6 +19,7 @@ CLASS, NAME = "Orders1700000000001", "Renamed1700000000002"
         (f'class {CLASS} {{ constructor() {{ f(this, "name", {{\n value: "{NAME}" }}) }} }}', NAME),
         (f"/* class {NAME} {{}} */\nclass {CLASS} {{\n  // name = '{NAME}'\n}}", CLASS),
         (f"class {CLASS} {{ up(q) {{ q.query(`DELETE WHERE name = '{NAME}'`) }} }}", CLASS),
+        (f"class {CLASS} {{\r  name = '{NAME}'\r}}", NAME),
         (f"var {CLASS} = class {CLASS} {{ name = '{NAME}' }}", NAME),
         (f"class {CLASS} {{}}\nclass A{CLASS} {{ name = '{NAME}' }}", f"{CLASS} {NAME}"),
         (f"class {NAME} {{}}\nclass {CLASS} {{}}", f"{CLASS} {NAME}"),

@@ -1,5 +1,6 @@
 """With each real tool, a version's gate is open exactly when that version can use the database."""
 
+import shutil
 from collections.abc import Callable
 from pathlib import Path
 
@@ -135,6 +136,20 @@ def test_a_branch_that_is_merged_late(kind, database, tmp_path):
     late.assert_waits(text=f"is at {project.id(10)}, needs")
     project.migrate()
     late.assert_starts()
+
+
+@pytest.mark.smoke
+def test_the_gate_keeps_the_files_from_its_start(database, gate, tmp_path):
+    """A later release may replace the folder while the gate waits."""
+    project = KnexProject(tmp_path, database)
+    project.add(9)
+    copy = shutil.copytree(project.folder, tmp_path / "copy")
+    env = {"DATABASE_URL": database.target}
+    waiting = gate("auto", f"env(DATABASE_URL)#migration-dir={copy}", env=env)
+    waiting.wait_output("has no table")
+    shutil.rmtree(copy)
+    project.migrate()
+    assert waiting.wait().status == 0
 
 
 @pytest.mark.parametrize("database", ["mariadb"], indirect=True)

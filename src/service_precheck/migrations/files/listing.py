@@ -185,7 +185,8 @@ def read_file(path: str) -> bytes:
 
 def read_source(path: str) -> str:
     """Like `read_file`, for the text of a program. Only its ASCII characters matter."""
-    return read_file(path).decode("utf-8-sig", "replace").replace("\r\n", "\n")
+    text = read_file(path).decode("utf-8-sig", "replace")
+    return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
 def _check_count(folder: str, count: int) -> None:
