@@ -26,6 +26,10 @@ jobs:
         with:
           go-version: "1.27"
           cache: false
+      - uses: actions-rust-lang/setup-rust-toolchain@v1
+        with:
+          toolchain: "1.100"
+          cache: false
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
