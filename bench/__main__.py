@@ -19,6 +19,7 @@ from tools.servers.paths import cache
 from . import (
     cost,
     first_steps,
+    folders,
     late_user,
     lateness,
     lint,
@@ -45,6 +46,7 @@ Measure = Callable[..., Iterator[Row]]
 ALONE: dict[str, Measure] = {
     "cost": cost.cost,
     "first-steps": first_steps.measure,
+    "folders": folders.measure,
     "tls-login": services.tls_cost,
     "limits": cost.limits,
     "many": many.many,
@@ -69,6 +71,7 @@ TOGETHER: dict[str, Measure] = {
 TITLES = {
     "cost": "CPU time and memory to check one ready target",
     "first-steps": "auto at PostgreSQL and Redis",
+    "folders": "CPU time to check a folder of migrations",
     "tls-login": "CPU time and memory to log in over TLS",
     "limits": "Time to check a ready port under a CPU limit",
     "many": "A hundred and a thousand targets",

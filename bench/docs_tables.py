@@ -60,6 +60,8 @@ MEMORY = {
 CPU = {
     "cpu/port": "checking a port",
     "services-cpu/postgresql-tls": "PostgreSQL login over TLS",
+    "folders/50": "checking 50 of Alembic's revisions",
+    "folders/5000": "checking 5,000 of them",
     "limit/10": "checking a port with a CPU limit of `100m`: elapsed time",
     "slow-start-cpu/port": "waiting one minute for a port",
     "slow-start-cpu/page": "waiting one minute for an HTTP endpoint",
