@@ -53,7 +53,8 @@ class MigrationTool(NamedTuple):
         return self.history is not None and bool(re.fullmatch(self.ids, migration))
 
 
-_NUMBER = f"(?P<id>{NUMBER.pattern})"
+# The + keeps a pattern from trying each shorter number, which is slow in a large folder.
+_NUMBER = f"(?P<id>{NUMBER.pattern}+)"
 # Compilers put declarations beside the scripts, and some projects their tests.
 _SCRIPT = rf"(?P<id>[^/]+)(?<!\.d)(?<!\.test)(?<!\.spec)\.(?:{'|'.join(SCRIPT_SUFFIXES)})"
 _EXPORTS_UP = (

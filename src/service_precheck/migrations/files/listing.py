@@ -71,7 +71,7 @@ class Ignored:
 
     def drops(self, parent: str, entry: Entry) -> bool:
         """Return True if a pattern matches an entry of a folder."""
-        return self.is_used and f"{parent}/{entry.name}{'/' if entry.is_folder else ''}" in self
+        return f"{parent}/{entry.name}{'/' if entry.is_folder else ''}" in self
 
 
 def _wildcards(pattern: str) -> str:
@@ -129,9 +129,11 @@ def list_folder(path: str, ignored: Ignored) -> Folder:
         _check_count(path, count)
         if prefix and any(entry.name.endswith(_METADATA) for entry in found):
             continue
-        parent = f"{path}/{prefix}".removesuffix("/")
+        if ignored.is_used:
+            parent = f"{path}/{prefix}".removesuffix("/")
+            found = [entry for entry in found if not ignored.drops(parent, entry)]
         for entry in found:
-            if entry.name in _INSTALLED or ignored.drops(parent, entry):
+            if entry.name in _INSTALLED:
                 continue
             name = prefix + entry.name
             if not entry.is_folder:
