@@ -1,7 +1,5 @@
 """Compare Alembic's table, which has only the newest revision of each branch, with the files."""
 
-from os.path import commonpath
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
@@ -9,7 +7,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.sql import WHO_MIGRATES
 from service_precheck.targets.spelling import quoted
 
-from .pending import Pending, behind, first_of
+from .pending import Pending, behind, first_of, ignoring
 from .revision_graph import Revisions
 
 
@@ -55,11 +53,10 @@ def _reject_other_histories(
         return
     needed = " and ".join(f"{head} in {revisions.folders[head]}" for head in heads)
     seen = behind(subject, " and ".join(current), [needed])
-    own = printable(quoted(commonpath(used)), 200)
-    hint = f"{WHO_MIGRATES}; if only one folder is for this database, write #migration-dir={own}"
-    if len(used) > 1:
-        other = printable(quoted(revisions.folders[foreign[0]].rpartition("/")[2]), 200)
-        hint = (
-            f"{WHO_MIGRATES}; if a folder is for another database, add #migration-ignore={other}/"
-        )
+    if len(used) == 1:
+        change = f"write #migration-dir={printable(quoted(used.pop()), 200)}"
+    else:
+        other = revisions.folders[foreign[0]].rpartition("/")[2]
+        change = f"add {ignoring([f'{other}/'])}"
+    hint = f"{WHO_MIGRATES}; if that folder is for another database, {change}"
     raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))

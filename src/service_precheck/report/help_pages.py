@@ -96,9 +96,8 @@ def _broken_at_choices(usage: str) -> str:
     if len(usage) <= COLUMNS or "|" not in usage:
         return usage
     spaced = usage.replace("|", "| ")
-    return fill(spaced, COLUMNS, subsequent_indent="    ", break_on_hyphens=False).replace(
-        "| ", "|"
-    )
+    lines = fill(spaced, COLUMNS, subsequent_indent="    ", break_on_hyphens=False)
+    return lines.replace("| ", "|")
 
 
 def _wrapped(text: str, indent: str = "") -> str:

@@ -39,9 +39,9 @@ class Option(Immutable, Generic[T_co]):  # noqa: UP046 mypy would not infer cova
     option is masked. `check` is like a scheme's `check`, and runs for every scheme that has this
     option. `read_files` runs once if a target has the option and will be probed on this machine. It
     returns the target with its `from_files`, and raises UsageError for invalid files. `not(...)`
-    rejects an option that is not `negatable`.
-    `allowed_in_annotation` must be False if the option can make the gate run a program, because
-    somebody who may only annotate a pod must not run programs in it.
+    rejects an option that is not `negatable`. `allowed_in_annotation` must be False if the option
+    can make the gate run a program, because somebody who may only annotate a pod must not run
+    programs in it.
 
     The default of a text is usually "", which the help does not show. A scheme can reword a shared
     option with `replace(meaning=...)`.
