@@ -125,7 +125,8 @@ def test_another_tool_in_a_later_schema(server: PostgreSQL, url: str, ask: Ask) 
     server.sql("CREATE TABLE schema_migrations (version text)")
     server.sql(
         "CREATE TABLE other.flyway_schema_history AS SELECT 1 AS installed_rank, "
-        "'7' AS version, 'SQL' AS type, true AS success"
+        "'7' AS version, 'SQL' AS type, true AS success, "
+        "'a' AS description, 'V7__a.sql' AS script, 0 AS checksum"
     )
     server.sql("GRANT SELECT ON other.flyway_schema_history TO app")
     assert ask(target).ready
