@@ -113,7 +113,7 @@ def _check_history(subject: str, table: Recorded, target: Target) -> str | Pendi
     if not of_files:
         return Pending(seen)
     if len(pending) == len(needed):
-        return Pending(seen, f"it does not write this table as {tool.name} does; {USE_A_COLUMN}")
+        return Pending(seen, f"the table is not {tool.name}'s, so {USE_A_COLUMN}")
     return Pending(seen, f"these never run: add {ignoring(_patterns(of_files, history))}")
 
 

@@ -161,7 +161,7 @@ def _no_table(session: SqlSession, needs: NeededMigrations, tables: list[_Table]
             seen = f"{session.peer} has the table {table}, but not with the columns of {owners}"
             return _urgent(seen, f"if the application migrates with another tool, {USE_A_COLUMN}")
     renamed = "" if needs.table else "if its table has another name, add #migration-table=NAME"
-    hint = "; ".join(filter(None, (WHO_MIGRATES, renamed, session.missing_table_hint)))
+    hint = "; ".join(filter(None, (WHO_MIGRATES, session.missing_table_hint or renamed)))
     return blocked(Cause.MIGRATION_PENDING, seen, hint)
 
 
