@@ -29,4 +29,7 @@ def explain(error: BaseException) -> tuple[Cause, str]:
     default = explain(error.__cause__)[0] if error.__cause__ else Cause.NOT_READY
     cause = next((_CAUSES[code] for code in map(str, codes) if code in _CAUSES), default)
     texts = [part.decode(errors="replace") for part in parts if isinstance(part, bytes)]
+    if type(error).__module__.startswith("pymssql"):
+        # Its messages are bytes or text, depending on the error and the version.
+        texts += (part for part in parts if isinstance(part, str))
     return cause, " ".join(texts) or str(error) or type(error).__name__
