@@ -17,7 +17,7 @@ from .histories import History, Progress
 from .migration import Migration
 from .needed import NeededMigrations
 from .needs import read_needs
-from .pending import Pending, Stall, behind, first_of, ignoring
+from .pending import Pending, Stall, behind, first_of, ignoring, urgent
 from .revisions import check_revisions
 from .tables import USE_A_COLUMN, Recorded, SqlSession, read_tables
 
@@ -65,7 +65,7 @@ def _in_use(tables: list[Recorded], peer: str) -> Recorded:
         names = [table.candidate.tool.name for table in related]
         seen = f"{peer} has tables of {listed(names)}, and not all migrations in each"
         hint = f"write #migration-tool={' or '.join(names).lower()}"
-        raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+        raise urgent(seen, hint)
     return (related or tables)[0]
 
 
@@ -97,16 +97,16 @@ def _check_history(subject: str, table: Recorded, target: Target) -> str | Pendi
             hint = f"read the migration's log, then {tool.repair}"
             raise NotReady(Verdict(Cause.MIGRATION_FAILED, seen, hint, urgent=True))
         hint = f"read the migration's log; only if it has stopped, {tool.repair}"
-        raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+        raise urgent(seen, hint)
     if missing[0] in target[MIGRATION] and (full_id := _full_id(missing[0], history)):
         hint = f"if you mean a migration that has succeeded, write #migration={full_id}"
-        raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+        raise urgent(seen, hint)
     if history.skips(pending[0]):
         hint = (
             f"{tool.name} never runs it, because a later one has run first; generate it again, or "
             f"if the database has its changes, add {ignoring(missing[:1])}"
         )
-        raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+        raise urgent(seen, hint)
     if app := printable(history.skipped_app(missing[0]), 100):
         seen = f"{subject} has applied nothing for the app {app}, needs {first_of(missing)}"
     of_files = [each for each in pending if each.id not in target[MIGRATION]]

@@ -1,9 +1,10 @@
-"""The verdict on migrations that are simply missing: the tool has recorded nothing about them."""
+"""The verdicts on missing migrations, and the parts of their messages."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import duration
 from service_precheck.core.verdict import Verdict
@@ -42,6 +43,11 @@ class Stall:
             f"migrates; if it has succeeded, {pending.late_advice}"
         )
         return Verdict(Cause.MIGRATION_PENDING, pending.seen, hint, urgent=True)
+
+
+def urgent(seen: str, hint: str) -> NotReady:
+    """Return the error for a wait that may need the user, so the log shows its hint at once."""
+    return NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
 
 
 def ignoring(patterns: Sequence[str]) -> str:

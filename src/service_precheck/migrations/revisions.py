@@ -1,13 +1,10 @@
 """Compare Alembic's table, which has only the newest revision of each branch, with the files."""
 
-from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
-from service_precheck.core.verdict import Verdict
 from service_precheck.net.sql import WHO_MIGRATES
 from service_precheck.targets.spelling import quoted
 
-from .pending import Pending, behind, first_of, ignoring
+from .pending import Pending, behind, first_of, ignoring, urgent
 from .revision_graph import Revisions
 
 
@@ -33,7 +30,7 @@ def check_revisions(
         "if this revision is newer than the files, write #on-unknown-revision=ready. The gate then "
         "no longer notices a database that is on another branch, or behind a squashed history"
     )
-    raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+    raise urgent(seen, hint)
 
 
 def _reject_other_histories(
@@ -59,4 +56,4 @@ def _reject_other_histories(
         other = revisions.folders[foreign[0]].rpartition("/")[2]
         change = f"add {ignoring([f'{other}/'])}"
     hint = f"{WHO_MIGRATES}; if that folder is for another database, {change}"
-    raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
+    raise urgent(seen, hint)

@@ -7,11 +7,11 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import listed
-from service_precheck.core.verdict import Verdict
 from service_precheck.net.sql import MAX_ALL_ROWS, WHO_MIGRATES, Row, is_true
 
 from .needed import Candidate, NeededMigrations
 from .needs import TABLE_PATTERN
+from .pending import urgent
 from .tools import TOOLS, MigrationTool
 
 USE_A_COLUMN = "replace the options for migrations with #column=TABLE.COLUMN"
@@ -138,7 +138,7 @@ def _choose(
         matches = [table for table in fitting if table.is_visible]
     if len(matches) > 1:
         seen = f"{session.peer} has several tables of {tool.name}: {', '.join(map(str, matches))}"
-        raise _urgent(seen, USE_A_COLUMN)
+        raise urgent(seen, USE_A_COLUMN)
     return matches[0] if matches else None
 
 
@@ -155,11 +155,11 @@ def _no_table(session: SqlSession, needs: NeededMigrations, tables: list[_Table]
         can_be_named = TABLE_PATTERN.fullmatch(str(other))
         change = f"write #migration-table={other}" if can_be_named else USE_A_COLUMN
         hint = f"if that table belongs to this application, {change}"
-        return _urgent(f"{seen}; {other} {place}", hint)
+        return urgent(f"{seen}; {other} {place}", hint)
     for table in tables:
         if table.name.lower() in names and table.is_in_current_schema:
             seen = f"{session.peer} has the table {table}, but not with the columns of {owners}"
-            return _urgent(seen, f"if the application migrates with another tool, {USE_A_COLUMN}")
+            return urgent(seen, f"if the application migrates with another tool, {USE_A_COLUMN}")
     renamed = "" if needs.table else "if its table has another name, add #migration-table=NAME"
     hint = "; ".join(filter(None, (WHO_MIGRATES, session.missing_table_hint or renamed)))
     return blocked(Cause.MIGRATION_PENDING, seen, hint)
@@ -175,10 +175,6 @@ def _likeliest(tools: list[MigrationTool], names: set[str], tables: list[_Table]
 
 def _is_of(tool: MigrationTool, table: _Table) -> bool:
     return table.name.lower() == tool.table.lower() and tool.fits(table.columns)
-
-
-def _urgent(seen: str, hint: str) -> NotReady:
-    return NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
 
 
 def _lock_of(history: _Table, tables: list[_Table]) -> _Table | None:

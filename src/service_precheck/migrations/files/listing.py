@@ -71,7 +71,8 @@ class Ignored:
 
     def drops(self, parent: str, entry: Entry) -> bool:
         """Return True if a pattern matches an entry of a folder."""
-        return f"{parent}/{entry.name}{'/' if entry.is_folder else ''}" in self
+        path = f"{parent}/{entry.name}"
+        return (f"{path}/" if entry.is_folder else path) in self
 
 
 def _wildcards(pattern: str) -> str:
