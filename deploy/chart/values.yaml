@@ -3,6 +3,10 @@ image: service-precheck
 # The policy adds this Secret to the imagePullSecrets of each pod that gets a gate.
 # The Secret must exist in the pod's namespace.
 pullSecret: ""
+# With true, a node pulls the application's image before the gate starts, instead of after it opens.
+# This adds an image volume to the pod. Kyverno's restricted policy rejects such volumes, and a
+# registry that does not answer keeps the gate from starting.
+pullEarly: false
 # The policy changes only the pods in these namespaces. An empty list means all namespaces.
 namespaces: []
 # Let `helm template` use the beta API of Kubernetes 1.34 and 1.35.

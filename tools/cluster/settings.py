@@ -28,7 +28,7 @@ PODS = {"node-1": "10.78.1.0/24", "node-2": "10.78.2.0/24"}
 SERVICES = "10.96.0.0/16"
 API_SERVICE, DNS_SERVICE = "10.96.0.1", "10.96.0.10"
 API = f"https://{ADDRESSES['node-1']}:6443"
-# The nodes pull from this registry without TLS. Only the benchmark runs one there.
+# The nodes pull from this registry without TLS. A test or a benchmark starts one there.
 REGISTRY_PORT = 5000
 LOCAL_REGISTRY = f"127.0.0.1:{REGISTRY_PORT}"
 

@@ -192,6 +192,26 @@ spec:
             JSONPatch{op: "add", path: variables.gate + "/volumeMounts/-", value:
               {"name": dyn("precheck-app-image"), "mountPath": dyn("/app-image"), "readOnly": dyn(true)}}
           ])
+    {{- if .Values.pullEarly }}
+    # The kubelet pulls the image of a volume before it starts the gate, even if nothing mounts it.
+    # If the policy runs again, it keeps the pull policy, which AlwaysPullImages may have changed.
+    - patchType: JSONPatch
+      jsonPatch:
+        expression: |
+          variables.isOpen || variables.app.?imagePullPolicy.orValue("") == "Never" ||
+          object.spec.volumes.exists(v, v.name != "precheck-early-pull" &&
+            v.?image.reference.orValue("") == variables.app.?image.orValue("")) ?
+            object.spec.volumes.transformList(i, v, v.name == "precheck-early-pull" && has(v.image),
+              JSONPatch{op: "remove", path: "/spec/volumes/" + string(i)}) :
+          object.spec.volumes.exists(v, v.name == "precheck-early-pull") ?
+            object.spec.volumes.transformList(i, v, v.name == "precheck-early-pull" && has(v.image),
+              JSONPatch{op: "add", path: "/spec/volumes/" + string(i) + "/image/reference",
+                value: variables.app.?image.orValue("")}) :
+            [JSONPatch{op: "add", path: "/spec/volumes/-", value: {
+              "name": dyn("precheck-early-pull"),
+              "image": dyn({"reference": variables.app.?image.orValue(""), "pullPolicy": dyn("IfNotPresent")})
+            }}]
+    {{- end }}
     - patchType: JSONPatch
       jsonPatch:
         expression: |
