@@ -3,7 +3,7 @@
 #     docker build -t service-precheck .
 #     docker build -t service-precheck:full --build-arg VARIANT=full .
 #
-# `make image` builds the same files on Debian, with a reproducible digest (docs/reference/image.md).
+# `make image` builds the same files on Debian, with a reproducible digest (docs/installation.md).
 
 # The builder does not run the files it collects, so it needs no emulator for another architecture.
 FROM --platform=$BUILDPLATFORM debian:forky AS build

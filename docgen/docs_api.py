@@ -28,6 +28,8 @@ INTERNAL = {
 }
 # Applications create these classes. They only read the attributes of the others.
 CONSTRUCTED = {"CallLimits", "Monitor"}
+# The docstrings of these classes explain attributes that few programs read.
+BRIEF = {"InvalidInput", "State", "Verdict"}
 MAX_LINE_LENGTH = 72
 
 
@@ -41,15 +43,15 @@ def describe(name: str) -> str:
         parts.append(f"Inherits from {listed([base.__name__ for base in value.__bases__])}.")
     elif not issubclass(value, Enum):
         parts.append(f"Attributes: {listed(attributes(value))}.")
-    parts.append(docstring(value))
+    parts.append(summary(value) if name in BRIEF else docstring(value))
     members = vars(value) if inspect.isclass(value) else {}
     for key, member in members.items():
         if key in INTERNAL or (key.startswith("_") and key != "__getitem__"):
             continue
         if isinstance(member, property):
-            parts += [f"#### `{name}.{key}`", docstring(member)]
+            parts.append(f"`{name}.{key}`: {summary(member)}")
         elif inspect.isfunction(member):
-            parts += [f"#### `{name}.{key}`", signature(key, member), docstring(member)]
+            parts += [signature(f"{name}.{key}", member), summary(member)]
     return "\n\n".join(parts) + "\n"
 
 
@@ -59,6 +61,11 @@ def attributes(kind: type) -> list[str]:
 
 def listed(names: list[str]) -> str:
     return ", ".join(f"`{name}`" for name in names)
+
+
+def summary(value: object) -> str:
+    """Return the first paragraph of a docstring."""
+    return docstring(value).partition("\n\n")[0]
 
 
 def docstring(value: object) -> str:

@@ -3,13 +3,11 @@
 `make docs` does this for all pages. On each page, two lines like these enclose a table. The program
 replaces everything between them:
 
-    <!-- options:http -->
+    <!-- scheme:http -->
     <!-- end -->
 
 | mark              | table                                                                |
 |-------------------|----------------------------------------------------------------------|
-| `gate`            | the options of the gate and their variables                          |
-| `subcommand:NAME` | the options of a `precheck` command                                  |
 | `subcommands`     | all `precheck` commands                                              |
 | `kinds`           | the kinds of cause that `precheck why` names                         |
 | `rules`           | the rules of `precheck lint`                                         |
@@ -29,22 +27,9 @@ from typing import TYPE_CHECKING
 import yaml
 
 from docgen import docs_api, scheme_tables
-from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, spellings, variable
-from service_precheck.cli import (
-    check,
-    explain,
-    graph,
-    lint,
-    monitor,
-    rbac,
-    rollout,
-    why,
-)
+from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
-from service_precheck.targets import auto
-from service_precheck.targets.option import AnyOption
-from service_precheck.targets.values import FLAG
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -56,36 +41,22 @@ DOCS = ROOT / "docs"
 MARKS = re.compile(
     r"^<!-- ([a-z]+(?::[\w./-]+)?) -->\n((?:(?!<!--).*\n)*)<!-- end -->$", re.MULTILINE
 )
-SUBCOMMAND_OPTIONS = {
-    "check": check.OPTIONS,
-    "explain": explain.OPTIONS,
-    "lint": lint.OPTIONS,
-    "rollout": rollout.OPTIONS,
-    "why": why.OPTIONS,
-    "monitor": monitor.OPTIONS,
-    "graph": graph.OPTIONS,
-    "rbac": rbac.OPTIONS,
-}
 
 
 def content(mark: str, docs: Path) -> str:
     """Return the table that belongs to a mark. Raise KeyError for an unknown mark."""
     kind, _, name = mark.partition(":")
     if kind in scheme_tables.KINDS:
-        return scheme_tables.content(mark, docs)
+        return scheme_tables.content(mark)
     if kind == "readme":
         return front_page(docs.parent / "README.md")
     if kind == "api":
         return docs_api.describe(name)
     if kind == "file":
         return fenced(ROOT / name)
-    if kind == "subcommand":
-        return subcommand_options(name)
     return {
-        "gate": gate,
         "subcommands": subcommands,
         "kinds": kinds,
-        "auto": auto_options,
         "rules": rules,
         "action": action,
     }[mark]()
@@ -121,7 +92,7 @@ def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 
 def front_page(readme: Path) -> str:
-    """Return the README up to its list of pages, with links that start in `docs`."""
+    """Return the README up to its table of pages, with links that start in `docs`."""
     text = readme.read_text().partition("\n## Documentation\n")[0]
     # `make names` makes the README's links absolute.
     text = re.sub(r"\]\((https://[^)]*/HEAD/)?docs/", "](", text)
@@ -148,53 +119,6 @@ def fenced(path: Path) -> str:
 
 def code(text: str) -> str:
     return f"`{text}`" if text else ""
-
-
-def value(option: AnyOption) -> str:
-    """Return the form that an option's value must have, such as `DURATION`."""
-    return "" if option.kind is FLAG else code(option.kind.shape)
-
-
-def default(option: AnyOption) -> str:
-    return "" if option.kind is FLAG and not option.default else code(option.default_text())
-
-
-def meaning(option: AnyOption) -> str:
-    repeated = " (may be repeated)" if option.many else ""
-    return f"{option.meaning}{repeated}"
-
-
-def option_row(option: AnyOption, names: Iterable[str], *more: str) -> tuple[str, str]:
-    """Return the usage of an option, and its meaning. Two columns also fit a phone."""
-    # The site would show the backslash that a table needs before a `|`.
-    choices = option.kind.shape.split("|")
-    usage = ", ".join(map(code, names))
-    if len(choices) > 1 and option.kind is not FLAG:
-        more = (f"Values: {', '.join(map(code, choices))}.", *more)
-    else:
-        usage = f"{usage} {value(option)}".strip()
-    text = meaning(option)
-    if default(option):
-        text += f" (default: {default(option)})"
-    return usage, " ".join((f"{text}.", *more)) if more else text
-
-
-def subcommand_options(name: str) -> str:
-    rows = (option_row(option, [f"--{option.name}"]) for option in SUBCOMMAND_OPTIONS[name])
-    return table(("option", "meaning"), rows)
-
-
-def auto_options() -> str:
-    rows = (option_row(option, [f"#{option.name}"]) for option in auto.SCHEME.options)
-    return table(("option", "meaning"), rows)
-
-
-def gate() -> str:
-    rows = (
-        option_row(option, spellings(option), f"Variable: {code(variable(option))}.")
-        for option in GATE_OPTIONS
-    )
-    return table(("option", "meaning"), rows)
 
 
 def rules() -> str:

@@ -3,83 +3,25 @@ nav:
   - Overview: README.md
   - installation.md
   - Tutorial: tutorial.md
-  - Platforms:
-      - Kubernetes: guides/kubernetes.md
-      - Your Helm chart: guides/charts.md
-      - kustomize: guides/kustomize.md
-      - Flux: guides/flux.md
-      - Argo CD: guides/argo-cd.md
-      - Docker Compose: guides/compose.md
-      - Your own image: guides/own-image.md
-      - CI: guides/ci.md
-      - Follow a release: guides/rollout.md
-      - pytest: guides/pytest.md
-  - How-to guides:
-      - Find dependencies automatically: guides/auto.md
-      - Replace a wait script: guides/wait-scripts.md
-      - Wait for migrations: guides/migrations.md
-      - Configure the init container: guides/pods.md
-      - Authenticate with AWS IAM: guides/aws.md
-      - Lint your manifests: guides/lint.md
-  - Monitoring:
-      - Python applications: guides/monitor.md
-      - Django: guides/django.md
-      - FastAPI: guides/fastapi.md
-      - Sidecar: guides/sidecar.md
-      - Track calls to dependencies: guides/calls.md
-  - Troubleshooting:
-      - A workload is not ready: guides/why.md
-      - Runbook for pods: guides/runbook.md
-      - reference/causes.md
-  - Supported services:
-      - schemes/index.md
-      - Databases:
-          - schemes/postgresql.md
-          - schemes/mysql.md
-          - schemes/mongodb.md
-          - schemes/sql.md
-          - schemes/cassandra.md
-          - schemes/clickhouse.md
-          - schemes/elasticsearch.md
-          - schemes/influxdb.md
-      - Caches and queues:
-          - schemes/redis.md
-          - schemes/memcached.md
-          - schemes/kafka.md
-          - schemes/amqp.md
-          - schemes/nats.md
-          - schemes/mqtt.md
-      - Infrastructure:
-          - schemes/kube.md
-          - schemes/s3.md
-          - schemes/etcd.md
-          - schemes/zookeeper.md
-          - schemes/temporal.md
-          - schemes/others.md
-      - Any service:
-          - schemes/dns.md
-          - schemes/tcp.md
-          - schemes/http.md
-          - schemes/grpc.md
-          - schemes/tls.md
-          - schemes/unix.md
-          - schemes/file.md
-          - schemes/exec.md
+  - Use:
+      - guides/auto.md
+      - guides/migrations.md
+      - guides/kubernetes.md
+      - guides/charts.md
+      - guides/gitops.md
+      - guides/compose.md
+      - guides/rollout.md
+  - Operate:
+      - guides/runbook.md
+      - guides/lint.md
+      - guides/monitor.md
+  - Services:
+      - services/databases.md
+      - services/general.md
+      - services/others.md
   - Reference:
       - reference/targets.md
-      - reference/logins.md
-      - reference/files.md
-      - reference/annotation.md
-      - reference/migrations.md
       - reference/commands.md
-      - reference/output.md
-      - reference/why.md
-      - reference/lint.md
       - reference/library.md
-      - reference/monitor.md
-      - reference/image.md
       - reference/stability.md
-  - Explanations:
-      - explanations/waiting.md
-      - explanations/alternatives.md
-      - explanations/benchmarks.md
+  - comparison.md

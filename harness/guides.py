@@ -14,10 +14,10 @@ def guide(name: str) -> str:
 
 
 def section(page: str, heading: str) -> str:
-    """Return the text from a heading of the second level to the next one."""
-    _, found, rest = page.partition(f"\n## {heading}\n")
+    """Return the text from a heading to the next one of the same level or a higher one."""
+    found = re.search(rf"^(##+) {re.escape(heading)}\n", page, re.MULTILINE)
     assert found, heading
-    return rest.partition("\n## ")[0]
+    return re.split(rf"\n#{{2,{len(found[1])}}} ", page[found.end() :])[0]
 
 
 def blocks(page: str, language: str) -> list[str]:

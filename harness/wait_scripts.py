@@ -1,4 +1,4 @@
-"""Run both sides of a line of the page "Replace a wait script".
+"""Common commands in wait scripts, each with its targets, and the code that runs both sides.
 
     @for_lines("nc -z db")                           # one test for each line that starts like this
     def test_port(line: Line) -> None:
@@ -25,8 +25,6 @@ import pytest
 
 from harness.process import GATE, Gate, Wrapper
 
-PAGE = Path(__file__).parents[1] / "docs" / "guides" / "wait-scripts.md"
-ROW = re.compile(r"^\| `(.+?)`(?: \((.*)\))? \| `(.+)` \|$", re.MULTILINE)
 ORIGINALS = os.environ.get("PRECHECK_ORIGINALS", "")
 # These programs retry by themselves. Each prints its text after an attempt has failed.
 OPTIONAL = {
@@ -37,8 +35,8 @@ OPTIONAL = {
     "kubernetes-entrypoint": "failed:",
     "wait4x": "Expectation failed",
 }
-# The programs that read the variables on the page.
-READERS = {"WAIT_": "docker-compose-wait", "DEPENDENCY_": "kubernetes-entrypoint"}
+# These programs read a variable instead of arguments.
+READERS = ("docker-compose-wait", "kubernetes-entrypoint")
 TIMEOUT_SECONDS = 100.0
 
 
@@ -52,7 +50,7 @@ def provided(program: str) -> str | None:
 
 @dataclass(frozen=True)
 class Line:
-    """A line of the page. `old` is a command for a shell, and `new` contains the gate's arguments.
+    """A translation. `old` is a command for a shell, and `new` contains the gate's arguments.
 
     `tool` is the program that needs `old` as its arguments or as its variable, if `old` does not
     name it.
@@ -78,17 +76,74 @@ class Line:
     @property
     def command(self) -> str:
         """The whole old command."""
-        if self.tool in READERS.values():
+        if self.tool in READERS:
             return f"{self.old} {self.tool}"
         return f"{self.tool} {self.old}".strip()
 
 
-def _line(old: str, tool: str, new: str) -> Line:
-    reader = next((name for start, name in READERS.items() if old.startswith(start)), "")
-    return Line(old.replace("\\|", "|"), new, tool or reader)
-
-
-LINES = [_line(*row) for row in ROW.findall(PAGE.read_text())]
+LINES = [
+    Line("nslookup db.shop.svc", "db.shop.svc"),
+    Line("getent hosts db", "db"),
+    Line("nc -z db 5432", "db:5432"),
+    Line("nc -z $DB_HOST $DB_PORT", "env(DB_HOST):env(DB_PORT)"),
+    Line("wait-for-it.sh db:5432 -t 30", "db:5432#timeout=30s"),
+    Line("dockerize -wait tcp://db:5432 -timeout 60s", "db:5432#timeout=60s"),
+    Line("wait4x tcp db:5432 cache:6379", "db:5432 cache:6379"),
+    Line("WAIT_HOSTS=db:5432,cache:6379", "db:5432 cache:6379", "docker-compose-wait"),
+    Line("curl http://api:8080/health", "http://api:8080/health#status=200-599"),
+    Line("curl -f http://api:8080/health", "http://api:8080/health#status=200-399"),
+    Line("curl -fL http://api:8080/health", "http://api:8080/health#redirects=any"),
+    Line("wget -q --spider http://api:8080/health", "http://api:8080/health#redirects=any"),
+    Line(
+        "curl -s http://api:8080/health | grep healthy",
+        "http://api:8080/health#status=200-599#contains=healthy",
+    ),
+    Line(
+        "wait4x http http://api:8080/health --expect-status-code 204",
+        "http://api:8080/health#status=204",
+    ),
+    Line("pg_isready -h db -p 5432", "postgresql://db:5432"),
+    Line('psql -h db -p 5432 -U app -d shop -c "SELECT 1"', "postgresql://db:5432/shop#user=app"),
+    Line("mysqladmin ping -h db -P 3306", "mysql://db:3306"),
+    Line(
+        'mysql -h db -P 3306 -u app -p$DB_PASSWORD -e "SELECT 1"',
+        "mysql://db:3306#user=app#password-env=DB_PASSWORD",
+    ),
+    Line("redis-cli -h cache -p 6379 ping", "redis://cache:6379"),
+    Line(
+        "redis-cli -h cache -p 6379 -a $DB_PASSWORD ping",
+        "redis://cache:6379#password-env=DB_PASSWORD",
+    ),
+    Line("test -e /shared/done", "file:///shared/done"),
+    Line("test -f /shared/done", "file:///shared/done#min-size=0"),
+    Line("test -d /shared/done", "file:///shared/done/"),
+    Line("test -s /shared/done", "file:///shared/done#min-size=1"),
+    Line("test ! -f /shared/done", "not(file:///shared/done#min-size=0)"),
+    Line("test -S /run/app.sock", "unix:///run/app.sock"),
+    Line(
+        "python manage.py migrate --check",
+        "exec:///usr/local/bin/python#arg=manage.py#arg=migrate#arg=--check#attempt-timeout=60s",
+    ),
+    Line(
+        "alembic current --check-heads",
+        "exec:///usr/local/bin/alembic#arg=current#arg=--check-heads#attempt-timeout=60s",
+    ),
+    Line(
+        "airflow db check-migrations",
+        "exec:///usr/local/bin/airflow#arg=db#arg=check-migrations#attempt-timeout=60s",
+    ),
+    Line("job migrate", "kube://job/migrate", "k8s-wait-for"),
+    Line("job-wr migrate", "kube://job/migrate", "k8s-wait-for"),
+    Line("pod -lapp=web", "kube://pod#selector=app=web", "k8s-wait-for"),
+    Line(
+        "DEPENDENCY_SERVICE=db,shop:cache",
+        "kube://service/db kube://shop/service/cache",
+        "kubernetes-entrypoint",
+    ),
+    Line("DEPENDENCY_JOBS=migrate", "kube://job/migrate", "kubernetes-entrypoint"),
+    Line("DEPENDENCY_DAEMONSET=agent", "kube://daemonset/agent#same-node", "kubernetes-entrypoint"),
+    Line("DEPENDENCY_SOCKET=/run/app.sock", "unix:///run/app.sock", "kubernetes-entrypoint"),
+]
 
 
 def starting(*starts: str) -> list[Line]:

@@ -1,4 +1,4 @@
-# Alerts for Prometheus about applications and their dependencies. See docs/reference/monitor.md.
+# Alerts for Prometheus about applications and their dependencies. See docs/guides/monitor.md.
 #
 # An outage can block or close the monitor's port, and each lost scrape would reset `for: 5m`. So most alerts use
 # `count_over_time(CONDITION[7m:15s]) > 20`: one replica has met the condition for 5 of the last 7 minutes.

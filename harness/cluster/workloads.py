@@ -20,10 +20,10 @@ OURS = f"{REGISTRY}/service-precheck:1"
 LOGGED_IN = "ready: mysql://app:***@database:3306/shop"
 
 
-def follow_guide(namespace: Namespace, heading: str) -> None:
-    """Run the kubectl commands in one section of the Kubernetes guide, and compare the log."""
-    page = guide("kubernetes")
-    lines = commands(section(page, heading))
+def follow_guide(namespace: Namespace, pod: str) -> None:
+    """Run the Kubernetes guide's first commands with an example pod, and compare the log."""
+    page = section(guide("kubernetes"), "Add the gate with an annotation")
+    lines = commands(page.replace("annotated", pod))
     apply, logs, start_database, wait = (line[1:] for line in lines if line[0] == "kubectl")
     namespace.apply(ROOT / apply[-1])
     (shown,) = normalized(blocks(page, "text")[0].replace(".default.", ".namespace."))

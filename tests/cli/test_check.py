@@ -118,7 +118,7 @@ def test_json_is_one_object(enter: Enter) -> None:
     assert single["name"] == single["target"] == shut.address
     assert single["seen"] == f"{shut.address} refused the connection"
     assert single["hint"] is None
-    page = (Path(__file__).parents[2] / "docs/reference/output.md").read_text()
+    page = (Path(__file__).parents[2] / "docs/reference/commands.md").read_text()
     (row,) = [line for line in page.splitlines() if line.startswith("| `check` |")]
     for field in (document.keys() | single.keys()) - {"v"}:
         assert f"`{field}`" in row

@@ -124,7 +124,7 @@ def test_dns_denies_only_missing_namespaces(namespace: Namespace) -> None:
 @pytest.mark.usefixtures("services")
 def test_the_first_example(namespace: Namespace) -> None:
     """The commands of the Kubernetes guide start a pod, show its wait, and open its gate."""
-    follow_guide(namespace, "Add the gate as an init container")
+    follow_guide(namespace, "first")
 
 
 @pytest.mark.smoke

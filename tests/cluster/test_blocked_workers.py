@@ -3,7 +3,6 @@
 Our earlier recipes run at the same time. They show that this outage can do harm.
 """
 
-import re
 import sysconfig
 import time
 
@@ -13,13 +12,13 @@ import yaml
 from harness.cluster.helpers import (
     EXAMPLES,
     IMAGES,
-    ROOT,
     Namespace,
     Object,
     new,
     ready_since,
     until,
 )
+from harness.guides import blocks, guide, section
 
 pytestmark = [pytest.mark.timeout(600)]
 
@@ -54,13 +53,11 @@ if target := os.environ.get("PRECHECK_TARGETS"):
 """
 
 
-def recipe(guide: str) -> Object:
-    """Return the fields of all YAML blocks in a guide, except for whole objects."""
-    page = (ROOT / "docs" / "guides" / guide).read_text()
+def recipe(heading: str) -> Object:
+    """Return the fields of all YAML blocks in a section of the monitor's guide."""
     fields: Object = {}
-    for block in re.findall(r"```yaml\n(.*?)```", page, re.DOTALL):
-        if "apiVersion:" not in block:
-            fields |= yaml.safe_load(block)
+    for block in blocks(section(guide("monitor"), heading), "yaml"):
+        fields |= yaml.safe_load(block)
     return fields
 
 
@@ -138,12 +135,12 @@ def shops(namespace: Namespace) -> Namespace:
     fetch = ("exec", "deployment/cache", "--", "wget", "-qO-", "http://cache/ready")
     until(lambda: namespace.kubectl(*fetch, check=False) == "yes\n", namespace.problems)
 
-    probes = recipe("sidecar.md")
+    probes = recipe("As a sidecar")
     (sidecar,) = probes.pop("initContainers")
     old_sidecar = sidecar | {"args": [sidecar["args"][0] + "#on-lost=leave"]}
     targets = {"envFrom": sidecar["envFrom"]}
     namespace.apply(
-        deployment("in-process", targets | recipe("monitor.md")),
+        deployment("in-process", targets | recipe("In a Python application")),
         deployment("sidecar", probes, sidecar),
         deployment("old-in-process", targets | OLD_PROBES),
         deployment("old-sidecar", {}, old_sidecar),

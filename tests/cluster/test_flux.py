@@ -397,8 +397,8 @@ def test_the_guide_to_helm(
     """The shop does not restart. By default, a hook with the label gets a gate, too."""
     namespace = shop.namespace
     restrict(namespace)
-    page = section(guide("flux"), "Add a gate to a HelmRelease")
-    folder = repository_of(page, tmp_path)
+    page = section(guide("gitops"), "Flux")
+    folder = repository_of(guide("gitops"), tmp_path)
     hook = labelled(restricted_pod("true"), "Job")
     hook["metadata"]["annotations"] = {"helm.sh/hook": "pre-install"}
     hook["spec"]["template"]["metadata"]["labels"] = {"app": "hook"}

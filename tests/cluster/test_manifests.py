@@ -1,4 +1,4 @@
-"""Tests of the init containers in `docs/guides/pods.md`.
+"""Tests of the init containers in `docs/guides/kubernetes.md`.
 
 The tests replace only the images and the namespace.
 """
@@ -49,8 +49,8 @@ subjects: [{kind: ServiceAccount, name: shop}]
 
 
 def blocks(marker: str) -> list[str]:
-    """Return the YAML blocks in `docs/guides/pods.md` that follow this marker."""
-    page = (ROOT / "docs/guides/pods.md").read_text()
+    """Return the YAML blocks in `docs/guides/kubernetes.md` that follow this marker."""
+    page = (ROOT / "docs/guides/kubernetes.md").read_text()
     return re.findall(rf"<!-- {marker} -->\n```yaml\n(.*?)```", page, re.DOTALL)
 
 
@@ -98,18 +98,18 @@ def test_hardened_gates(posture: str, restricted: Namespace) -> None:
     Their gates have a memory limit, but no CPU limit.
     """
     (block,) = blocks("posture:restricted")
-    before: list[Object] = []
+    url = {"REDIS_URL": "redis://cache"}
+    before = [new("Secret", "database", stringData=url)]
     if posture == "kube":
-        # The changes that the page describes for a `kube:` target.
-        block = block.replace("cache.namespace.svc:6379", "kube://configmap/settings")
-        block = "serviceAccountName: shop\n" + block.partition("\n")[2].replace("32Mi", "48Mi")
+        block = "serviceAccountName: shop\n" + block.replace("auto", "kube://configmap/settings")
         before += yaml.safe_load_all(ACCOUNT)
+    else:
+        block = "automountServiceAccountToken: false\n" + block
     spec = pod_of(block, restricted)
     (gate,) = spec["initContainers"]
-    assert gate["resources"]["limits"] == {"memory": "48Mi" if posture == "kube" else "32Mi"}
+    assert gate["resources"]["limits"] == {"memory": "48Mi"}
     assert gate["imagePullPolicy"] == "IfNotPresent"
     needs_the_api = any(target.startswith("kube:") for target in gate["args"])
-    assert spec.get("automountServiceAccountToken", True) is needs_the_api
     restricted.apply(*cache(), *before, new("Pod", "shop", spec=spec))
     if needs_the_api:
         until(lambda: "[missing-object]" in log(restricted), restricted.problems)

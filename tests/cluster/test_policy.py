@@ -37,7 +37,7 @@ from harness.cluster.policy import (
 from harness.cluster.workloads import BUSYBOX, LOGGED_IN, RESTRICTED, follow_guide
 from harness.daemon import Daemon
 from harness.deploy import image_fields, with_component
-from harness.guides import blocks, guide
+from harness.guides import blocks, guide, section
 from harness.ports import free_port
 from harness.tls import Authority
 from service_precheck.arguments import OPEN, WAIT_FOR
@@ -124,13 +124,13 @@ def wait_running(namespace: Namespace) -> None:
 @pytest.mark.usefixtures("services")
 def test_the_guide(own: Namespace) -> None:
     """The guide's pod waits, and then starts."""
-    follow_guide(own, "Add the gate with an annotation")
+    follow_guide(own, "annotated")
 
 
 @pytest.mark.usefixtures("services")
 def test_the_guide_to_the_component(namespace: Namespace) -> None:
     """The gate of the guide's Deployment logs in with the application's Secret."""
-    workload_block, *_ = blocks(guide("kustomize"), "yaml")
+    workload_block, _ = blocks(section(guide("kubernetes"), "The kustomize Component"), "yaml")
     shop = yaml.safe_load(workload_block.replace("busybox:1.37", BUSYBOX))
     namespace.apply(*with_component(shop, **image_fields(GATE_IMAGE)), DATABASE)
     namespace.wait_ready()

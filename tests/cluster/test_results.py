@@ -17,7 +17,7 @@ from tools.cluster.settings import kubeconfig
 
 pytestmark = pytest.mark.timeout(600)
 
-RUNBOOK = section(guide("runbook"), "Add gates safely")
+STEPS = section(guide("kubernetes"), "Add gates safely")
 
 
 @pytest.fixture
@@ -43,8 +43,8 @@ def service(name: str, port: int) -> Object:
 
 
 def skipped(namespace: Namespace) -> list[Object]:
-    """Run the runbook's `lint`, and return its findings about the gates of this namespace."""
-    (words,) = (words[1:] for words in commands(RUNBOOK) if words[0] == "precheck")
+    """Run the guide's `lint`, and return its findings about the gates of this namespace."""
+    (words,) = (words[1:] for words in commands(STEPS) if words[0] == "precheck")
     done = User(namespace.cluster, kubeconfig("admin")).precheck(*words, "--output=json")
     findings = json.loads(done.stdout)["findings"]
     return [
@@ -54,11 +54,11 @@ def skipped(namespace: Namespace) -> list[Object]:
 
 @pytest.mark.smoke
 def test_add_gates_safely(own: Namespace) -> None:
-    """The runbook's steps find a wrong guess, and the remedy of `lint` removes it.
+    """The guide's steps find a wrong guess, and the remedy of `lint` removes it.
 
     The workload without a gate has the same variable, and gets no finding.
     """
-    (trial,) = set(re.findall(r"auto#timeout=\w+", RUNBOOK))
+    (trial,) = set(re.findall(r"auto#timeout=\w+", STEPS))
     unused = {"REDIS_URL": "redis://old-cache:6379"}
     own.apply(application("shop", trial, unused, replicas=2), application("no-gate", "", unused))
     own.wait_ready()

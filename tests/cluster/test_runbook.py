@@ -35,14 +35,14 @@ def test_open_a_waiting_gate(incident: Incident) -> None:
     incident.deploy("localhost\ndb:5432")
     incident.wait_for_log("[name-not-found]")
     incident.namespace.wait_for_running_gate()
-    assert "db:5432" in incident.run("See why a gate waits")
+    assert "db:5432" in incident.run("Read the gate's log")
     name = incident.namespace.pod("shop")["metadata"]["name"]
     answer = why(incident.namespace)
     assert answer.index("Next:") < answer.index(f"kubectl annotate pods {name} --overwrite {OPEN}=")
 
     incident.run("Open a gate")
     message = gate_result(incident.started())["message"]
-    for text in (message, incident.run("See why a gate waits")):
+    for text in (message, incident.run("Read the gate's log")):
         assert '"incident 42"; started without db:5432' in text
     incident.run("Remove the annotation")
     assert OPEN not in incident.namespace.pod("shop")["metadata"]["annotations"]

@@ -19,7 +19,7 @@ from tests.cluster.registration import registered
 pytestmark = pytest.mark.timeout(300)
 
 SUCCEEDED = "--for=jsonpath={.status.phase}=Succeeded"
-RECIPE = (DOCS / "schemes/others.md").read_text().partition("## An admission webhook")[2]
+RECIPE = (DOCS / "services/others.md").read_text().partition("## An admission webhook")[2]
 
 
 def start_gate(namespace: Namespace, kind: str) -> None:

@@ -9,7 +9,7 @@ import yaml
 
 from harness.builders import annotated, service, verdicts, with_pod, workload
 from harness.deploy import Object, helm_template, with_component
-from harness.guides import blocks, guide
+from harness.guides import blocks, guide, section
 from harness.process import call, need_cached
 from image.release import pack_deploy
 from service_precheck.core.project import IMAGE, VERSION
@@ -168,7 +168,9 @@ def test_invalid_values(value: str, capfd: pytest.CaptureFixture[str]) -> None:
 
 def test_the_guide_to_the_component() -> None:
     """The guide's workload gets a gate with the guide's image. Other workloads stay the same."""
-    shop, _, images = map(yaml.safe_load, blocks(guide("kustomize"), "yaml"))
+    page = section(guide("kubernetes"), "The kustomize Component")
+    shop, overlay = map(yaml.safe_load, blocks(page, "yaml"))
+    images = {"images": overlay["images"]}
     other, changed = with_component(workload("db"), shop, **images)
     (gate,) = changed["spec"]["template"]["spec"]["initContainers"]
     assert (gate["name"], gate["image"]) == (COMPONENT_GATE, "registry.example/service-precheck:1")

@@ -14,6 +14,7 @@ import yaml
 
 from harness.command_line import understand
 from harness.fixtures import Enter
+from harness.guides import guide, section
 from harness.names import ScriptedDNS
 from harness.netns import Etc, NetworkNamespace, resolv_conf
 from harness.process import PIP, Gate, run
@@ -119,7 +120,7 @@ def test_host_names_have_svc_after_the_namespace() -> None:
 @pytest.mark.parametrize("folder", STORIES, ids=lambda folder: folder.name)
 def test_you_can_use_another_image(folder: Path) -> None:
     """The documented command replaces the gate's image in all manifests of an example."""
-    page = (ROOT / "docs/reference/image.md").read_text()
+    page = (ROOT / "docs/installation.md").read_text()
     (command,) = re.findall(r"^(sed '.*image: .*' \*\.yaml) \|", page, re.MULTILINE)
     printed = subprocess.run(command, shell=True, cwd=folder, capture_output=True, text=True).stdout
     before = "".join(path.read_text() for path in sorted(folder.glob("*.yaml")))
@@ -194,7 +195,7 @@ def test_monitor_example() -> None:
     app, *others = monitor.SYNTAX.read_targets(sidecar["args"], needs).root.members
     assert tuple(others) == shared
     assert app[ON_LOST] == "stay"
-    page = (ROOT / "docs/guides/sidecar.md").read_text()
+    page = section(guide("monitor"), "As a sidecar")
     (block,) = re.findall(r"<!-- sidecar -->\n```yaml\n(.*?)```", page, re.DOTALL)
     assert yaml.safe_load(block) == {"initContainers": [sidecar]}
     (probe,) = re.findall(r"```yaml\n(startupProbe:.*?)```", page, re.DOTALL)
@@ -279,6 +280,7 @@ WHOLE_FOLDERS = {
     "kubernetes/migrations/app": "harness/cluster/migrations/versions.py",
     "kubernetes/migrations/chart": "harness/cluster/migrations/deployers.py",
     "manifests": "tests/docs/test_guides.py",
+    "python/fastapi": "tests/examples/real/test_python.py",
 }
 
 

@@ -37,18 +37,11 @@ def test_every_sample_of_manifests_is_in_use() -> None:
     assert subcommands == {"graph", "lint"}
 
 
-@pytest.mark.parametrize("name", ["argo-cd", "kubernetes", "pods"])
-def test_targets_for_pods_are_valid(name: str) -> None:
-    """The gate accepts the `args` of each init container on the page, and each annotation."""
-    for block in map(yaml.safe_load, blocks(guide(name), "yaml")):
-        if annotations := block.get("podAnnotations", block.get("metadata", {}).get("annotations")):
-            arguments = annotations["service-precheck/wait-for"].splitlines()
-        elif "containers" in block or block.get("kind") == "Application":
-            continue
-        else:
-            (gate,) = block.get("spec", block)["initContainers"]
-            arguments = gate["args"]
-        assert understand(arguments, {"DATABASE_URL": "postgresql://db"}).root.members
+def test_the_annotation_for_charts_is_valid() -> None:
+    """The gate accepts the annotation that the guide to Kubernetes gives to a chart."""
+    values = yaml.safe_load(blocks(guide("kubernetes"), "yaml")[0])
+    targets = values["podAnnotations"]["service-precheck/wait-for"].splitlines()
+    assert understand(targets, {"DATABASE_URL": "postgresql://db"}).root.members
 
 
 def test_the_page_for_charts_is_the_example() -> None:
@@ -58,18 +51,21 @@ def test_the_page_for_charts_is_the_example() -> None:
     shown = blocks(guide("charts"), "yaml")
     assert shown
     assert [block for block in shown if block not in chart] == []
+    # Without this policy, a kind cluster would pull an image that has no tag.
+    assert chart.count("precheck.image }}") == chart.count("imagePullPolicy: IfNotPresent")
 
 
 def test_recipe_for_migrations_is_the_example() -> None:
     """The guide shows parts of the manifests that the cluster tests release."""
     example = ROOT / "examples/kubernetes/migrations"
-    annotation, job_name, job_annotations, *_ = blocks(guide("migrations"), "yaml")
+    annotation, job_annotations, *_ = blocks(guide("migrations"), "yaml")
     for_flux = (example / "flux/shop.yaml").read_text()
     for_helm = (example / "chart/templates/shop.yaml").read_text()
     assert for_helm.replace("{{ .Values.image | quote }}", "shop") == for_flux
     deployment = yaml.safe_load(for_flux)
     assert yaml.safe_load(annotation) == deployment["spec"]["template"]["metadata"]["annotations"]
     assert blocks((example / "README.md").read_text(), "yaml") == [annotation]
+    (job_name,) = re.findall(r"(?m)^\+(.*)", *blocks(guide("migrations"), "diff"))
     assert job_name in (example / "chart/templates/migrate.yaml").read_text()
     job = yaml.safe_load((example / "flux/migrate.yaml").read_text())
     assert yaml.safe_load(job_annotations).items() <= job["metadata"].items()

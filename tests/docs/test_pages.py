@@ -43,6 +43,11 @@ def test_links_work(page: Path) -> None:
             assert anchor in slugs, f"{page.name}: {link}"
 
 
+def test_the_manual_is_short() -> None:
+    """The manual has at most 30,000 words, with its tables and examples."""
+    assert sum(len(page.read_text().split()) for page in (ROOT / "docs").rglob("*.md")) <= 30_000
+
+
 def test_paths_of_examples_on_pages_exist() -> None:
     """The site cannot link to the examples, so its pages name their paths."""
     for page in (ROOT / "docs").rglob("*.md"):

@@ -76,7 +76,7 @@ def check_style(copy: Path, edited: list[str]) -> None:
 
 
 def test_add_a_protocol(tmp_path: Path) -> None:
-    """The new scheme passes its own tests and the shared tests, and appears in the index."""
+    """The new scheme passes its own tests and the shared tests, and appears in the manual."""
     page = (ROOT / "contributing/protocols.md").read_text()
     check_style(tmp_path, follow(page, tmp_path))
     (recording,) = re.findall(r"\$ \.venv/bin/python (-m harness\.recording .*):11300", page)
@@ -98,7 +98,7 @@ def test_add_a_protocol(tmp_path: Path) -> None:
     assert int(passed[1]) > 20
     for command in ("graph", "auto"):
         assert f"PASSED tests/catalogue/test_rows.py::test_{command}[beanstalk]" in output
-    assert "beanstalk" in (tmp_path / "docs/schemes/index.md").read_text()
+    assert "`#tube=" in (tmp_path / "docs/services/others.md").read_text()
 
 
 @pytest.mark.smoke
@@ -109,4 +109,4 @@ def test_add_a_rule_of_lint(tmp_path: Path) -> None:
         tmp_path, "-m", "pytest", "tests/stack/test_lint_certificates.py"
     )
     python_in(tmp_path, "-m", "bench.docs_tables")
-    assert "| `insecure` |" in (tmp_path / "docs/reference/lint.md").read_text()
+    assert "| `insecure` |" in (tmp_path / "docs/guides/lint.md").read_text()

@@ -1,23 +1,21 @@
-"""The pages about schemes and targets show only valid targets, and all options."""
+"""The pages about schemes and targets show only valid targets."""
 
 import re
 import shlex
 from pathlib import Path
 
 import pytest
-import yaml
 
 from docgen import scheme_tables
-from harness.command_line import understand
-from harness.guides import DOCS
+from harness.guides import DOCS, section
 from service_precheck import reading
 from service_precheck.core.errors import UsageError, suggestion
 from service_precheck.targets import schemes
 from service_precheck.targets.common_options import COMMON
 
 TARGETS = DOCS / "reference/targets.md"
-AWS = DOCS / "guides/aws.md"
-PAGES = [*sorted((DOCS / "schemes").glob("*.md")), TARGETS, AWS, DOCS / "guides/wait-scripts.md"]
+SERVICES = sorted((DOCS / "services").glob("*.md"))
+PAGES = [*SERVICES, TARGETS]
 page_by_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 NAMES = (*schemes.BUILT_IN, "mssql")
 TARGET = re.compile(r"(?:[a-z0-9+:]+://|(?:all|any|quorum|atleast|not)\()\S")
@@ -64,9 +62,7 @@ def test_targets_are_valid(page: Path) -> None:
     """All targets on the page are valid, except for examples of errors."""
     text = page.read_text()
     spans = [span for span in in_sentences(text) if TARGET.match(span) and not PATTERN.search(span)]
-    # The table for other tools has several targets in one cell.
-    words = [word for span in spans for word in re.split(r" (?=kube://)", span)]
-    for example in (*in_blocks(text), *words):
+    for example in (*in_blocks(text), *spans):
         if example in INVALID:
             with pytest.raises(UsageError):
                 parse(example)
@@ -85,8 +81,8 @@ def test_options_exist(page: Path) -> None:
 
 def test_rules_for_json_are_valid() -> None:
     """The gate accepts each rule for JSON on the page about HTTP."""
-    text = (DOCS / "schemes/http.md").read_text().partition("## Values in JSON")[2]
-    rules = [span for span in in_sentences(text) if span.startswith("#json=")]
+    text = section((DOCS / "services/general.md").read_text(), "HTTP endpoints")
+    rules = [span for span in in_sentences(text) if re.match("#json=.", span)]
     assert rules
     for rule in rules:
         parse(f"http://api/{rule}")
@@ -101,31 +97,19 @@ def test_urls_of_drivers_are_targets() -> None:
         parse(url)
 
 
-def test_manifest_for_aws_is_valid() -> None:
-    """The gate accepts the arguments in the guide for AWS."""
-    (block,) = re.findall(r"```yaml\n(.*?)```", AWS.read_text(), re.DOTALL)
-    (container,) = yaml.safe_load(block)["initContainers"]
-    assert len(understand(container["args"], {}).root.members) == len(container["args"])
-
-
 @pytest.mark.parametrize("name", NAMES)
-def test_every_scheme_has_a_complete_page(name: str) -> None:
-    """A scheme's page has all marks and an example. It or a shared page explains each option."""
-    scheme = scheme_tables.scheme(name)
-    text = scheme_tables.page_of(name, DOCS).read_text()
-    for kind in ("proves", "options", "details"):
-        assert f"<!-- {kind}:{scheme.plain or name} -->" in text
-    assert any(example.startswith(f"{name}://") for example in in_blocks(text))
-    for shared in ("schemes/index.md", "reference/migrations.md"):
-        text += (DOCS / shared).read_text()
-    rows = set(re.findall(r"^\| `#([a-z-]+)", text, re.MULTILINE))
-    assert {option.name for option in (*scheme.options, *COMMON)} <= rows
+def test_every_scheme_has_a_section(name: str) -> None:
+    """One section has the scheme's mark, and an example of it or of its variant with TLS."""
+    plain = scheme_tables.scheme(name).plain or name
+    sections = [part for page in SERVICES for part in page.read_text().split("\n## ")]
+    (text,) = (part for part in sections if f"<!-- scheme:{plain} -->" in part)
+    assert any(example.startswith(plain) for example in in_blocks(text))
 
 
 def test_suggestions_are_on_their_page() -> None:
     """The page about services without a scheme lists exactly the targets that error messages
     suggest."""
-    text = (DOCS / "schemes/others.md").read_text()
+    text = (DOCS / "services/others.md").read_text()
     rows = re.findall(r"^\| [\w ]+ \| `([^`]+)` \|", text, re.MULTILINE)
     assert rows
     for target in rows:

@@ -123,12 +123,12 @@ def choose(browser: Chrome, section: str, entry: str) -> str:
 @pytest.mark.smoke
 def test_navigation(browser: Chrome) -> None:
     """The navigation leads to a guide, and a link leads to an anchor."""
-    assert choose(browser, "Platforms", "Kubernetes").startswith("Kubernetes")
-    browser.find_element(By.LINK_TEXT, "push the image to your registry").click()
+    assert choose(browser, "Use", "Kubernetes").startswith("Kubernetes")
+    browser.find_element(By.LINK_TEXT, "the image").click()
     target = WebDriverWait(browser, TIMEOUT_SECONDS).until(
         lambda _: browser.find_element(By.CSS_SELECTOR, ":target")
     )
-    assert target.text.startswith("Use another name")
+    assert target.text.startswith("The image")
 
 
 def test_navigation_on_a_phone(browser: Chrome) -> None:
@@ -137,12 +137,12 @@ def test_navigation_on_a_phone(browser: Chrome) -> None:
     browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", screen)
     browser.refresh()
     click(browser, "//header//button[normalize-space()='Navigation']")
-    assert choose(browser, "Reference", "Output").startswith("Output")
+    assert choose(browser, "Reference", "Commands and output").startswith("Commands")
     assert browser.execute_script("return document.documentElement.scrollWidth") <= 375
 
 
 @pytest.mark.parametrize(
-    ("query", "page"), [("fastapi", "guides/fastapi/"), ("exit statuses", "reference/commands/")]
+    ("query", "page"), [("fastapi", "guides/monitor/"), ("exit statuses", "reference/commands/")]
 )
 def test_search(browser: Chrome, address: str, query: str, page: str) -> None:
     """The first result of a search is the page about the topic, and Enter opens it."""

@@ -45,7 +45,7 @@ def test_outdated_pages_are_found_and_updated(
     page = tmp_path / "docs/page.md"
     page.parent.mkdir()
     page.write_text(
-        "before\n<!-- sidecar -->\n<!-- options:tcp -->\nstale\n<!-- end -->\n"
+        "before\n<!-- sidecar -->\n<!-- scheme:tcp -->\nstale\n<!-- end -->\n"
         "after `<!-- causes -->`\n"
     )
     assert docs_tables.main(["--check"], page.parent) == 1
@@ -53,7 +53,7 @@ def test_outdated_pages_are_found_and_updated(
     assert "stale" in page.read_text()
     assert docs_tables.main([], page.parent) == 0
     text = page.read_text()
-    assert text.startswith("before\n<!-- sidecar -->\n<!-- options:tcp -->\n\n| option |")
+    assert text.startswith("before\n<!-- sidecar -->\n<!-- scheme:tcp -->\n\n**Ready proves")
     assert "stale" not in text
     assert text.endswith("<!-- end -->\nafter `<!-- causes -->`\n")
     assert docs_tables.main(["--check"], page.parent) == 0
@@ -76,8 +76,8 @@ def test_unknown_mark_is_an_error(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_help_docs_and_table_list_the_same_schemes() -> None:
-    """`--help`, the index page and the code list the same schemes.
+def test_the_help_lists_all_schemes() -> None:
+    """`--help` and the code list the same schemes.
 
     Each scheme states what "ready" proves, and what it does not prove.
     """
@@ -85,8 +85,6 @@ def test_help_docs_and_table_list_the_same_schemes() -> None:
     section = help_text.partition("\nschemes:\n")[2].partition("\n\n")[0]
     listed = section.replace(",", " ").split()
     assert listed == [*schemes.BUILT_IN, "mssql", "oracle"]
-    index = scheme_tables.index(DOCS)
-    assert re.findall(r"`(\w+)://`", index) == listed
     for name in schemes.BUILT_IN:
         scheme = schemes.load(name)
         assert scheme is not None
@@ -105,17 +103,14 @@ def test_examples_of_schemes_are_targets() -> None:
 
 
 @pytest.mark.slow
-def test_help_docs_and_table_list_the_same_options() -> None:
-    """`--help` and the gate's page list the same options and variables, in the same order."""
+def test_the_help_lists_all_options() -> None:
+    """`--help` lists all options of the gate with their variables."""
     help_text = run("--help", command=GATE).stdout
     expected = [f"--{option.name}" for option in GATE_OPTIONS]
     in_help = re.findall(r"^  (?:-\w[^,\n]*, )?(--[a-z-]+)", help_text, re.MULTILINE)
     assert [option for option in in_help if option not in ("--help", "--version")] == expected
-    page = DOCS / "reference/commands.md"
-    assert re.findall(r"--[a-z-]+", " ".join(first_column(page, "gate"))) == expected
     for option in GATE_OPTIONS:
         assert f"[{variable(option)}]" in help_text
-        assert f"`{variable(option)}`" in page.read_text()
 
 
 @pytest.mark.slow
@@ -144,7 +139,7 @@ def test_library_page_describes_every_public_name() -> None:
     """The library's reference has a section for each public name, with its signature."""
     page = (DOCS / "reference/library.md").read_text()
     assert sorted(re.findall(r"^### (\w+)$", page, re.MULTILINE)) == service_precheck.__all__
-    assert "\nserve(port: int, *, host: str = '', app: str = '') -> None\n" in page
+    assert "\nMonitor.serve(port: int, *, host: str = '', app: str = '') -> None\n" in page
 
 
 def test_every_cause_has_an_explanation() -> None:
@@ -156,8 +151,8 @@ def test_every_cause_has_an_explanation() -> None:
             assert text.endswith(".")
             assert text.count("`") % 2 == 0
             assert text == " ".join(text.split())
-    page = (DOCS / "reference/causes.md").read_text()
-    assert tuple(re.findall(r"^## (.+)$", page, re.MULTILINE)) == tuple(Cause)
+    page = (DOCS / "reference/commands.md").read_text()
+    assert tuple(re.findall(r"^- `(.+?)`: ", page, re.MULTILINE)) == tuple(Cause)
 
 
 # Every probe that opens a connection can report these causes.

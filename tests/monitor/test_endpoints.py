@@ -293,13 +293,12 @@ def test_prometheus_client() -> None:
 
 def after(mark: str) -> str:
     """Return the block that follows a comment in the documentation."""
-    page = (ROOT / "docs/reference/monitor.md").read_text()
+    page = (ROOT / "docs/guides/monitor.md").read_text()
     return page.partition(f"<!-- {mark} -->\n")[2].partition("\n\n")[0]
 
 
 def test_documentation() -> None:
-    """The example of /healthz matches the schema, and the table lists all metrics."""
-    VALIDATOR.validate(json.loads(after("healthz").removeprefix("```json\n").removesuffix("```")))
+    """The table lists all metrics."""
     _, _, *rows = after("metrics").splitlines()
     assert [row.split("`")[1] for row in rows] == [
         family.name + "_total" * (family.type == "counter")

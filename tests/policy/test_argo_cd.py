@@ -53,7 +53,7 @@ def _repository(
     namespace: Namespace, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[None]:
     """Work in the guide's repository. Afterwards, remove the Applications and the policy."""
-    monkeypatch.chdir(repository_of(guide("argo-cd"), tmp_path))
+    monkeypatch.chdir(repository_of(guide("gitops"), tmp_path))
     for file in Path("argo-cd").iterdir():
         file.write_text(
             file.read_text().replace("https://git.example/shop.git", Path.cwd().as_uri())
@@ -89,7 +89,7 @@ def sync(shop: Object, namespace: Namespace) -> Object:
 
 def follow(cluster: Cluster, heading: str) -> str:
     """Run the kubectl commands in one section of the guide. Return the output of the last one."""
-    steps = commands(section(guide("argo-cd"), heading))
+    steps = commands(section(guide("gitops"), heading))
     outputs = [cluster.kubectl(*words[1:]) for words in steps]
     return outputs[-1]
 
@@ -97,10 +97,10 @@ def follow(cluster: Cluster, heading: str) -> str:
 @pytest.mark.usefixtures("services")
 def test_the_guide(cluster: Cluster, namespace: Namespace) -> None:
     """The shop does not restart. The runbook's value then switches the policy off."""
-    follow(cluster, "2. Install the policy")
+    follow(cluster, "Install the policy")
     # This is the guide's pause. The API server reloads its policies only once a second.
     wait_for_policy(namespace, is_active=True)
-    log = follow(cluster, "3. Annotate the pods")
+    log = follow(cluster, "Annotate the pods")
     assert LOGGED_IN in log
     restarts = "--output=jsonpath={..restartCount}"
     assert set(cluster.kubectl("-n=shop", "get", "pods", restarts).split()) == {"0"}

@@ -1,10 +1,10 @@
-"""The targets on the page about other services."""
+"""The targets on the pages about services."""
 
 import re
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-PAGE = ROOT / "docs" / "schemes" / "others.md"
+PAGES = [ROOT / "docs" / "services" / name for name in ("general.md", "others.md")]
 
 
 def example(*swaps: tuple[str, str]) -> str:
@@ -13,7 +13,8 @@ def example(*swaps: tuple[str, str]) -> str:
     Each pair in `swaps` consists of a documented text and its replacement. Return the example with
     all replacements.
     """
-    (text,) = re.findall(rf"['`]([^'`\n]*{swaps[0][0]}[^'`\n]*)['`]", PAGE.read_text())
+    pages = "".join(page.read_text() for page in PAGES)
+    (text,) = re.findall(rf"['`]([^'`\n]*{swaps[0][0]}[^'`\n]*)['`]", pages)
     assert isinstance(text, str)
     for documented, replacement in swaps:
         text = text.replace(documented, replacement)

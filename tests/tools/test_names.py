@@ -63,7 +63,7 @@ def test_no_old_name_remains(copy: Path) -> None:
     assert lines_with(re.compile("first-owner"), copy) == []
     assert f"image: {IMAGE}:{VERSION}\n" in (copy / "examples/kubernetes/first.yaml").read_text()
     assert f"uses: {REPOSITORY}@" in (copy / "examples/ci/github.yml").read_text()
-    assert f"(https://github.com/{REPOSITORY})" in (copy / "docs/guides/flux.md").read_text()
+    assert f"(https://github.com/{REPOSITORY})" in (copy / "docs/guides/gitops.md").read_text()
 
 
 def test_the_generated_files_stay_current(copy: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -80,7 +80,7 @@ def test_the_generated_pages_stay_current(tmp_path: Path) -> None:
     run = partial(subprocess.run, cwd=root, env={**os.environ, "PYTHONPATH": "src"}, check=True)
     own_environment = f"BIN={Path(sys.executable).parent}", "--assume-old=.venv/dev.stamp"
     run(["make", "names", f"REPOSITORY={REPOSITORY}", f"IMAGE={IMAGE}", *own_environment])
-    assert IMAGE in (root / "docs/guides/argo-cd.md").read_text()
+    assert IMAGE in (root / "docs/guides/gitops.md").read_text()
     run([sys.executable, "-m", "bench.docs_tables", "--check"])
 
 
@@ -134,7 +134,7 @@ def test_the_policy_stays_current(copy: Path) -> None:
     ("target", "hint"),
     [
         ("cockroachdb://db", f"{IMAGE}:full"),
-        ("until ./check; do sleep 1; done", f"{SITE}guides/wait-scripts/"),
+        ("until ./check; do sleep 1; done", f"{SITE}guides/charts/"),
     ],
 )
 def test_hints_follow(copy: Path, target: str, hint: str) -> None:

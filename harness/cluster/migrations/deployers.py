@@ -11,7 +11,7 @@ import yaml
 from harness.cluster.helpers import EXAMPLES, TIMEOUT_SECONDS, Namespace, until
 from harness.cluster.migrations.versions import EXAMPLE, SHOP, Shop
 from harness.fixtures import Enter
-from harness.guides import commands, guide
+from harness.guides import commands
 from harness.process import Gate
 from tools.cluster.flux import Flux
 from tools.cluster.settings import BIN, kubeconfig
@@ -41,7 +41,7 @@ class HelmDeployer:
         self._namespace = namespace
         self._folder = folder
         self._enter = enter
-        shown = commands(guide("migrations"))
+        shown = commands((EXAMPLE / "README.md").read_text())
         self._upgrade, self._rollback = (words for program, *words in shown if program == "helm")
         shutil.copytree(EXAMPLE / "chart", folder / "chart")
         template = folder / "chart/templates/shop.yaml"

@@ -1,8 +1,8 @@
 """The stable parts of a line about a dependency: `NAME: SENTENCE [CAUSE] {KEY=VALUE ...}`.
 
 `precheck why` reads these lines from gates of other versions, so the patterns here must not change.
-docs/reference/output.md describes the format. A line has a field only if its name does not already
-show the same fact.
+docs/reference/commands.md describes the format. A line has a field only if its name does not
+already show the same fact.
 """
 
 import re

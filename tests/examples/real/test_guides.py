@@ -1,6 +1,5 @@
 """The steps of the guides succeed with real servers."""
 
-import shlex
 import shutil
 import sys
 from pathlib import Path
@@ -9,7 +8,7 @@ import yaml
 
 from harness.action import Runner
 from harness.fixtures import Enter
-from harness.guides import ROOT, blocks, commands, guide
+from harness.guides import ROOT, blocks, commands, guide, section
 from harness.netns import NetworkNamespace
 from harness.process import Gate, need
 from harness.protocols.postgresql.server import PostgreSQL
@@ -28,9 +27,10 @@ def append(path: Path, text: str) -> None:
 
 def test_django(shop: Shop, tmp_path: Path) -> None:
     """A new project waits for its database and its migrations, and then serves the endpoints."""
-    page = guide("django")
+    page = section(guide("monitor"), "Django")
     in_settings, in_wsgi, _ = blocks(page, "python")
-    _, wait, migrate, wait_for_migrations, serve = map(shlex.join, commands(page))
+    (script,) = blocks(page, "sh")
+    wait, migrate, wait_for_migrations = script.replace(" && ", "\n").splitlines()
     with shop.run(tmp_path, "django-admin startproject blog .") as program:
         assert program.wait().status == 0
     append(tmp_path / "blog/settings.py", DATABASES + in_settings)
@@ -44,7 +44,7 @@ def test_django(shop: Shop, tmp_path: Path) -> None:
         with shop.run(tmp_path, migrate) as program:
             assert program.wait().status == 0
         assert gate.wait().status == 0
-    with shop.run(tmp_path, serve) as server:
+    with shop.run(tmp_path, "python manage.py runserver") as server:
         shop.wait_for(server, lambda: shop.get("/readyz") == (200, "pass\n"))
         shop.wait_for(server, lambda: shop.get("/", APP, "localhost")[0] == 200)
         assert shop.get("/")[0] == 200
@@ -52,7 +52,7 @@ def test_django(shop: Shop, tmp_path: Path) -> None:
 
 def test_django_settings(shop: Shop, tmp_path: Path) -> None:
     """The app accepts the setting `PRECHECK` as the guide shows it."""
-    *_, setting = blocks(guide("django"), "python")
+    *_, setting = blocks(section(guide("monitor"), "Django"), "python")
     example = (ROOT / "examples/python/django/shop/settings.py").read_text()
     broker = 'CELERY_BROKER_URL = "redis://queue.shop.svc"'
     (tmp_path / "settings.py").write_text(f"{example}\n{broker}\n{setting}")
@@ -63,12 +63,11 @@ def test_django_settings(shop: Shop, tmp_path: Path) -> None:
 
 def test_fastapi(shop: Shop, tmp_path: Path) -> None:
     """The application starts after its database, and stays in service when it loses it."""
-    page = guide("fastapi")
+    page = section(guide("monitor"), "FastAPI")
     (tmp_path / "main.py").write_text(*blocks(page, "python"))
-    _, (_, assignment), serve = commands(page)
-    name, _, url = assignment.partition("=")
+    variables = {"DATABASE_URL": "postgresql://app:secret@localhost/orders"}
     shop.database.crash()
-    with shop.run(tmp_path, shlex.join(serve), variables={name: url}) as server:
+    with shop.run(tmp_path, "uvicorn main:app", variables=variables) as server:
         try:
             shop.wait_for(server, lambda: "refused" in shop.get("/")[1])
             assert shop.get("/readyz")[0] == 503

@@ -54,7 +54,7 @@ def mail() -> Iterator[int]:
 
 def test_mail(mail: int, ask: Ask) -> None:
     """A mail server sends the greeting that the example expects."""
-    verdict = ask(example(("tcp://mail.shop.svc:25", f"tcp://127.0.0.1:{mail}")))
+    verdict = ask(example(("tcp://smtp:25", f"tcp://127.0.0.1:{mail}")))
     assert verdict.ready, verdict
 
 

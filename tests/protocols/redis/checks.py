@@ -9,7 +9,7 @@ import redis
 
 from harness.protocols.redis.server import Redis, Valkey
 
-PAGE = Path(__file__).parents[3] / "docs" / "schemes" / "redis.md"
+PAGE = Path(__file__).parents[3] / "docs" / "services" / "databases.md"
 BOTH = pytest.mark.parametrize("make", [Redis, Valkey])
 
 

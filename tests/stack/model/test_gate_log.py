@@ -121,8 +121,13 @@ def test_the_documented_lines() -> None:
 
     After a long time, only the reminders are left in the log's tail.
     """
-    page = (Path(__file__).parents[3] / "docs/reference/output.md").read_text()
-    lines = page.partition("## Plain lines\n\n```text\n")[2].partition("```")[0].splitlines()
+    page = (Path(__file__).parents[3] / "docs/reference/commands.md").read_text()
+    lines = (
+        page.partition("## Plain lines")[2]
+        .partition("```text\n")[2]
+        .partition("```")[0]
+        .splitlines()
+    )
     causes = {line.name: line.cause for line in gate_log.read("\n".join(lines))}
     assert (causes["db.shop.example"], causes["cache"]) == (None, "too-few")
     (reminder,) = (line for line in lines if "Z   cache" in line)

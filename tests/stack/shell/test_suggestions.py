@@ -124,7 +124,7 @@ def test_unclear_goals(start: str) -> None:
 
 def test_a_loop_with_an_unknown_program() -> None:
     """The message refers to the documentation."""
-    assert "guides/wait-scripts" in str(suggest(["until ./check; do sleep 1; done"]))
+    assert "guides/charts" in str(suggest(["until ./check; do sleep 1; done"]))
 
 
 @pytest.mark.parametrize(

@@ -23,6 +23,7 @@ spec:
       initContainers:
         - name: precheck
           image: {{ .Values.precheck.image }}
+          imagePullPolicy: IfNotPresent
           args: ["auto"]
           env: {{- include "shop.env" . | nindent 12 }}
           securityContext: {{ toJson .Values.securityContext }}

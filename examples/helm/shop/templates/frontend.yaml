@@ -15,6 +15,7 @@ spec:
       initContainers:
         - name: precheck
           image: {{ .Values.precheck.image }}
+          imagePullPolicy: IfNotPresent
           args: ["http://catalogue/healthz"]
           securityContext: {{ toJson .Values.securityContext }}
       containers:

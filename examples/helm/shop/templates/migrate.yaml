@@ -15,6 +15,7 @@ spec:
       initContainers:
         - name: precheck
           image: {{ .Values.precheck.image }}
+          imagePullPolicy: IfNotPresent
           args: ["env(DB_HOST)#role=primary"]
           env: {{- include "shop.env" . | nindent 12 }}
           securityContext: {{ toJson .Values.securityContext }}

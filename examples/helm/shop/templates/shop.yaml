@@ -20,6 +20,7 @@ spec:
           securityContext: {{ toJson .Values.securityContext }}
         - name: precheck
           image: {{ .Values.precheck.image }}
+          imagePullPolicy: IfNotPresent
           args: ["env(DB_HOST)#migration-dir=/migrations"]
           env: {{- include "shop.env" . | nindent 12 }}
           volumeMounts: [{name: migrations, mountPath: /migrations}]

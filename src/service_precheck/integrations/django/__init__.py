@@ -1,1 +1,1 @@
-"""A Django app that finds the dependencies in the settings. See `docs/guides/django.md`."""
+"""A Django app that finds the dependencies in the settings. See `docs/guides/monitor.md`."""

@@ -1,1 +1,1 @@
-"""A pytest plugin that lets tests wait for their targets. See `docs/guides/pytest.md`."""
+"""A pytest plugin that lets tests wait for their targets. See `docs/guides/compose.md`."""

@@ -35,9 +35,7 @@ from .waits import (
 )
 
 MAX_TARGETS = 20
-_SEE_GUIDE = (
-    f"see 'Replace a wait script' in the documentation ({documentation('guides/wait-scripts')})"
-)
+_SEE_GUIDE = f"see 'Replace a wait script' in the documentation ({documentation('guides/charts')})"
 _UDP = "a UDP port, which the gate cannot check"
 _VARIABLE = re.compile(r"\$\{([A-Za-z_]\w*)\}")
 # A name needs no suffix for the pod's own namespace.

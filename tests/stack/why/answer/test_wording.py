@@ -16,7 +16,7 @@ from tests.stack.why.releases import apply, chain
 from tests.stack.why.situations import broken_alternatives, stuck_rollout
 
 ROOT = Path(__file__).parents[4]
-PAGES = ("tests/stack/why/answer/wording.md", "README.md", "docs/guides/why.md")
+PAGES = ("tests/stack/why/answer/wording.md", "docs/guides/runbook.md")
 EXAMPLE = re.compile(
     r"(?P<marker><!-- why:(?P<stack>\S+) (?P<arguments>[^>]*)-->)\n```console\n.*?```", re.DOTALL
 )

@@ -1,7 +1,7 @@
 """Read which dependencies block a gate, from its lines, JSON events or termination log.
 
 The gate may have another version. So this module reads only the parts that
-docs/reference/output.md declares stable, and keeps each sentence only as a quote.
+docs/reference/commands.md declares stable, and keeps each sentence only as a quote.
 """
 
 import json
