@@ -30,7 +30,7 @@ WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1); \
 BIN := .venv/bin
 SUITE :=
 TEST_SUITES := fast slow lowest newest system services image docker cluster policy operator wine
-BENCH_SUITES := local cluster outages
+BENCH_SUITES := local cluster
 # Expands to SUITE, or to the first of the suites $(1) if SUITE is empty.
 suite = $(or $(filter $(or $(SUITE),$(firstword $(1))),$(1)),unknown)
 
@@ -86,7 +86,7 @@ serve: .venv/docs.stamp ## serve the site while you edit it (ARGS="-a HOST:PORT"
 image: dist/image.stamp ## build the container images in dist (needs Debian 12 or later)
 
 .PHONY: bench
-bench: bench-$(call suite,$(BENCH_SUITES)) ## run the benchmarks (SUITE=local, cluster or outages)
+bench: bench-$(call suite,$(BENCH_SUITES)) ## run the benchmarks (SUITE=local or cluster)
 
 .PHONY: fuzz
 fuzz: .venv/fuzz.stamp ## look for inputs that break the code (an hour; needs x86-64)
@@ -95,10 +95,9 @@ fuzz: .venv/fuzz.stamp ## look for inputs that break the code (an hour; needs x8
 # uv can write one lock file for all supported versions of Python. It has its own environment, so
 # that `make lock` works even if the lock files are broken.
 UV := uv==0.14.1
-COMPILE = .venv-lock/bin/uv pip compile --quiet --generate-hashes --system-certs \
+LOCK = .venv-lock/bin/uv pip compile --quiet --generate-hashes --system-certs \
 	--no-emit-index-url --no-emit-find-links --no-emit-package service-precheck \
-	--custom-compile-command "make lock" $(ARGS)
-LOCK = $(COMPILE) --python-version $(PYTHON_VERSION)
+	--custom-compile-command "make lock" --python-version $(PYTHON_VERSION) $(ARGS)
 LIKE_DEV := --constraints requirements/dev.txt
 # Only rich's Markdown, syntax highlighting and tracebacks import these, and we use none of them.
 FOR_IMAGE := --python-platform linux $(LIKE_DEV) \
@@ -119,9 +118,7 @@ lock: python ## pin the packages in requirements/ (ARGS=--upgrade)
 		--resolution lowest-direct
 	$(LOCK) $(FOR_IMAGE) --extra cli pyproject.toml -o requirements/image.txt
 	$(LOCK) $(FOR_IMAGE) --group drivers --all-extras pyproject.toml -o requirements/image-full.txt
-	$(COMPILE) --python-version 3.11 --universal requirements/airflow.in -o requirements/airflow.txt
 	$(LOCK) --universal requirements/django-projects.in -o requirements/django-projects.txt
-	$(LOCK) --universal requirements/outages.in --extra cli pyproject.toml -o requirements/outages.txt
 
 .PHONY: names
 names: .venv/dev.stamp ## set REPOSITORY, IMAGE and the image's tag everywhere (see RELEASING.md)
@@ -205,16 +202,12 @@ test-unknown:
 	$(error "$(SUITE)" is not a suite; use one of: $(TEST_SUITES))
 
 bench-local: dist/image.stamp
-	$(SERVERS) base services docker
-	$(BIN)/python -m bench $(if $(WAIT4X),--wait4x "$(WAIT4X)") $(ARGS)
+	$(SERVERS) base services
+	$(BIN)/python -m bench $(ARGS)
 
 bench-cluster: dist/image.stamp
 	$(SERVERS) base cluster
 	$(BIN)/python -m bench.cluster $(ARGS)
-
-bench-outages: .venv/dev.stamp .venv/outages/stamp
-	$(SERVERS) base services
-	$(BIN)/python -m bench.outages $(ARGS)
 
 bench-unknown:
 	$(error "$(SUITE)" is not a suite; use one of: $(BENCH_SUITES))
@@ -245,7 +238,7 @@ python:
 	@$(BIN)/python -m pip install --quiet --editable '.[cli]'
 	@touch $@
 
-.venv/lowest/bin/python .venv/outages/bin/python: | .venv/bin/pip
+.venv/lowest/bin/python: | .venv/bin/pip
 	$(BIN)/python -m venv $(@:/bin/python=)
 
 .venv/newest/bin/python: | .venv/dev.stamp

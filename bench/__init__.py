@@ -1,2 +1,1 @@
-"""The benchmark, which `make bench` runs: it compares the gate with other programs on one
-machine."""
+"""The benchmarks, which compare the gate with other programs. README.md describes them."""

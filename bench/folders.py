@@ -8,11 +8,10 @@ from pathlib import Path
 
 from harness.protocols.postgresql.server import PostgreSQL
 
-from .competitors import GATE, InstalledPrograms
-from .cost import measured
-from .launch import Launcher
-from .results import Goal, Row
-from .services import PASSWORD
+from .competitors import GATE, Programs
+from .launch import Launcher, in_turns
+from .results import MILLI, Goal, Row
+from .server_states import PASSWORD
 
 ALEMBIC = "alembic current"
 COUNTS = (50, 5000)
@@ -40,9 +39,8 @@ with create_engine({url!r}).connect() as connection:
 """
 
 
-def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
+def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:
     """Measure the gate, and Alembic's own check with its compiled files."""
-    gate = installed.of("postgresql", GATE)[GATE]
     with PostgreSQL() as server, Launcher() as launcher:
         server.sql(f"CREATE USER app SUPERUSER PASSWORD '{PASSWORD}'")
         server.sql("CREATE TABLE alembic_version AS SELECT '' AS version_num")
@@ -54,12 +52,12 @@ def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
                 options = f"#migration-dir={name}/versions#on-unknown-revision=wait"
                 alembic = [sys.executable, "-m", "alembic", f"--config={name}/alembic.ini"]
                 commands = {
-                    GATE: gate(f"postgresql://{address}{options}"),
+                    GATE: [programs.gate, f"postgresql://{address}{options}"],
                     ALEMBIC: [*alembic, "current", "--check-heads"],
                 }
-                cpu, _ = measured(launcher, commands, {}, 2 if quick else 15)
-            title = f"CPU time to check {count} revisions"
-            yield Row(f"folders/{count}", title, "ms", cpu, Goal(0.5, ALEMBIC))
+                runs = in_turns(launcher, commands, 2 if quick else 15)
+            cpu = {program: [run.cpu * MILLI for run in own] for program, own in runs.items()}
+            yield Row(f"folders/{count}", "ms", cpu, Goal(0.5, ALEMBIC))
 
 
 def _write_project(root: Path, count: int, url: str) -> None:

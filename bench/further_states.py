@@ -19,6 +19,7 @@ from harness.protocols.redis.server import Redis
 from .server_states import (
     HOST,
     MYSQL_SHOP,
+    PASSWORD,
     Checks,
     State,
     create_shop,
@@ -27,7 +28,6 @@ from .server_states import (
     postgresql,
     redis,
 )
-from .services import PASSWORD
 
 
 def python(script: str) -> str:

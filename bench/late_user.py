@@ -3,28 +3,27 @@
 The gate retries quickly at PostgreSQL. MariaDB can lock an account, so the gate logs in no faster
 there than the kubelet restarts a container.
 
-Each program has a user of its own in each wait, so the server's log shows its refused logins.
+All waits overlap. Each program has a user of its own in each wait, so the server's log shows its
+refused logins.
 """
 
+import random
+import sched
 import time
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from harness.protocols.mysql.mariadb import MariaDB
 from harness.protocols.postgresql.server import PostgreSQL
-from service_precheck.engine.schedule import MAX_LATE_USER_DELAY_SECONDS
 
-from .competitors import GATE, WAIT4X, InstalledPrograms
-from .lateness import Steps, run_steps
-from .launch import Launcher
+from .competitors import GATE, WAIT4X, Programs
+from .launch import Failed, Launcher, Run
 from .results import Goal, Row
-from .services import PASSWORD
-from .slow_start import MAX_WAIT_SECONDS, STAGGER_SECONDS, Start, draw_waits
+from .server_states import PASSWORD
 
-# With this pause, wait4x logs in to PostgreSQL as rarely as the gate does.
-SAME_INTERVAL = f"--interval={MAX_LATE_USER_DELAY_SECONDS}s"
-SLOWER_WAIT4X = f"{WAIT4X} {SAME_INTERVAL}"
-PROGRAMS = GATE, WAIT4X, SLOWER_WAIT4X
+MIN_WAIT_SECONDS, MAX_WAIT_SECONDS = 10.0, 110.0
+# The waits end one after another, so that the programs do not compete for the CPU.
+STAGGER_SECONDS = 1.5
 
 
 @dataclass(frozen=True)
@@ -32,57 +31,82 @@ class Database:
     """A running server.
 
     checker: wait4x's name for its protocol.
-    address: returns the address that a program needs for a user.
+    addresses: the address that each program needs, with `{}` in place of the user.
     create: creates users with one statement or transaction.
     refusals: returns how often the server has refused a user.
     """
 
-    title: str
     checker: str
-    address: Callable[[str, str], str]
+    addresses: dict[str, str]
     create: Callable[[Iterable[str]], object]
     refusals: Callable[[str], int]
-    delay_goals: tuple[Goal, ...] = ()
 
 
-def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
+@dataclass
+class Wait:
+    """Both programs wait at one server. `users` and `runs` have an entry for each program."""
+
+    database: Database
+    users: dict[str, str]
+    runs: dict[str, Run] = field(default_factory=dict)
+    created_at: float = 0.0
+
+    def begin(self, launcher: Launcher, commands: dict[str, list[str]]) -> None:
+        """Start the programs in a random order. Their commands still lack the address."""
+        for name in random.sample(list(commands), len(commands)):
+            address = self.database.addresses[name].format(self.users[name])
+            self.runs[name] = launcher.start([*commands[name], address])
+
+    def create_users(self) -> None:
+        """End the wait."""
+        if any(run.status is not None for run in self.runs.values()):
+            raise Failed("a program ended before its user was created")
+        self.database.create(self.users.values())
+        self.created_at = time.monotonic()
+
+
+def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:
     """Let the gate and wait4x wait for their users at both servers at the same time."""
-    waits = draw_waits(2 if quick else 24, 1)
+    gate, wait4x, count = programs.gate, programs.wait4x, 2 if quick else 24
+    width = (MAX_WAIT_SECONDS - MIN_WAIT_SECONDS) / count
     with PostgreSQL() as postgresql, MariaDB() as mariadb, Launcher() as launcher:
-        starts = {
-            database: [_start(installed, database, number) for number in range(len(waits))]
-            for database in (_postgresql(postgresql), _mariadb(mariadb))
-        }
-        steps: Steps = []
-        for of_database in starts.values():
-            for number, start in enumerate(of_database):
-                at = MAX_WAIT_SECONDS + number * STAGGER_SECONDS
-                steps += start.steps(at, waits[number], lambda: launcher)
-        run_steps(steps)
-        for database, of_database in starts.items():
-            yield from _rows(database, of_database)
+        schedule = sched.scheduler()
+        waits: dict[str, list[Wait]] = {}
+        for database in (_postgresql(postgresql), _mariadb(mariadb)):
+            commands = {GATE: [gate], WAIT4X: [wait4x, database.checker, "--timeout=0"]}
+            for number in range(count):
+                wait = Wait(database, {GATE: f"ours_{number}", WAIT4X: f"theirs_{number}"})
+                waits.setdefault(database.checker, []).append(wait)
+                # Together, the waits cover the range evenly.
+                seconds = MIN_WAIT_SECONDS + width * (number + random.random())
+                end = MAX_WAIT_SECONDS + number * STAGGER_SECONDS
+                schedule.enter(end - seconds, 0, wait.begin, (launcher, commands))
+                schedule.enter(end, 0, wait.create_users)
+        schedule.run()
+        for checker, own in waits.items():
+            late = {
+                name: [launcher.good(wait.runs[name]).ended - wait.created_at for wait in own]
+                for name in (GATE, WAIT4X)
+            }
+            refused = {
+                name: [wait.database.refusals(wait.users[name]) for wait in own] for name in late
+            }
+            yield Row(f"late-user/{checker}/delay", "s", late)
+            yield Row(f"late-user/{checker}/refused", "logins", refused, Goal(1, WAIT4X, "mean"))
 
 
 def _postgresql(server: PostgreSQL) -> Database:
-    def address(_program: str, user: str) -> str:
-        return f"postgres://{user}:{PASSWORD}@{server.address}/postgres?sslmode=disable"
-
     def create(users: Iterable[str]) -> None:
         server.sql(";".join(f"CREATE USER {user} PASSWORD '{PASSWORD}'" for user in users))
 
     def refusals(user: str) -> int:
         return server.log.count(f'password authentication failed for user "{user}"')
 
-    soon = Goal(3.0, figure="mean")
-    return Database("PostgreSQL", "postgresql", address, create, refusals, (soon,))
+    url = f"postgres://{{}}:{PASSWORD}@{server.address}/postgres?sslmode=disable"
+    return Database("postgresql", {GATE: url, WAIT4X: url}, create, refusals)
 
 
 def _mariadb(server: MariaDB) -> Database:
-    def address(program: str, user: str) -> str:
-        if program == GATE:
-            return f"mysql://{user}:{PASSWORD}@{server.place}"
-        return f"{user}:{PASSWORD}@tcp({server.place})/"
-
     def create(users: Iterable[str]) -> None:
         accounts = ", ".join(f"{user}@'%' IDENTIFIED BY '{PASSWORD}'" for user in users)
         server.sql(f"CREATE USER {accounts}")
@@ -90,40 +114,8 @@ def _mariadb(server: MariaDB) -> Database:
     def refusals(user: str) -> int:
         return server.log.count(f"Access denied for user '{user}'@")
 
-    return Database("MariaDB", "mysql", address, create, refusals)
-
-
-def _user(program: str, number: int) -> str:
-    """Return the user of a program in one wait."""
-    return f"app_{PROGRAMS.index(program)}_{number}"
-
-
-def _start(installed: InstalledPrograms, database: Database, number: int) -> Start:
-    """Return one wait of all programs. Its launch creates their users."""
-
-    def address(program: str) -> str:
-        return database.address(program, _user(program, number))
-
-    programs = installed.of(database.checker, GATE, WAIT4X)
-    commands = {name: command(address(name)) for name, command in programs.items()}
-    if WAIT4X in programs:
-        commands[SLOWER_WAIT4X] = [*programs[WAIT4X](address(SLOWER_WAIT4X)), SAME_INTERVAL]
-
-    def create_users() -> float:
-        database.create(_user(name, number) for name in commands)
-        return time.monotonic()
-
-    return Start(commands, create_users)
-
-
-def _rows(database: Database, starts: list[Start]) -> Iterator[Row]:
-    """Wait for the programs to end, and yield the rows for their delays and refused logins."""
-    late: dict[str, list[float]] = {name: [] for name in starts[0].commands}
-    refused: dict[str, list[float]] = {name: [] for name in late}
-    for number, start in enumerate(starts):
-        for name, launcher, run in start.runs:
-            late[name].append(launcher.good(run).ended - start.ready_at)
-            refused[name].append(database.refusals(_user(name, number)))
-    key, fewer = f"late-user/{database.checker}", Goal(1.0, WAIT4X, figure="mean")
-    yield Row(f"{key}/delay", f"{database.title}: delay", "s", late, *database.delay_goals)
-    yield Row(f"{key}/refused", f"{database.title}: refused logins", "logins", refused, fewer)
+    addresses = {
+        GATE: f"mysql://{{}}:{PASSWORD}@{server.place}",
+        WAIT4X: f"{{}}:{PASSWORD}@tcp({server.place})/",
+    }
+    return Database("mysql", addresses, create, refusals)

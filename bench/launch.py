@@ -2,9 +2,8 @@
 time.
 
 A child inherits the peak memory of its parent, and the benchmark itself is large. So a small
-process inside the network namespace starts the programs. It uses `fork`, because a child of `vfork`
-or `posix_spawn` would inherit the whole peak. Running `BASELINE` shows how much memory is still
-inherited.
+process starts the programs. It uses `fork`, because a child of `vfork` or `posix_spawn` would
+inherit the whole peak.
 
 If the path of a program contains `/./`, as in `/tmp/x/./precheck/bin/service-precheck`, the part
 before it is the program's root folder. The program then runs as in a container of this image.
@@ -19,8 +18,7 @@ import signal
 import subprocess
 import tempfile
 import threading
-import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
@@ -28,10 +26,6 @@ from typing import TYPE_CHECKING, Self
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from harness.process import Wrapper
-
-# A program that needs almost no memory. Its peak shows how much the measurement adds.
-BASELINE = ["/bin/true"]
 PYTHON = "/usr/bin/python3"
 
 # The function that replaces a process with a program, in its root folder if it has one. The image
@@ -136,20 +130,16 @@ class Run:
 
 
 class Launcher:
-    """The small parent process, inside the given namespaces.
+    """The small parent process. All programs that it started end with it."""
 
-    All programs that it started end with it.
-    """
-
-    def __init__(self, *inside: Wrapper) -> None:
-        self._inside = sorted(inside, key=lambda wrapper: wrapper.rank)
+    def __init__(self) -> None:
         self._runs: list[Run] = []
         self._roots: set[str] = set()
         self._changed = threading.Condition()
 
     def __enter__(self) -> Self:
         self._log = tempfile.NamedTemporaryFile(prefix="bench-log-")
-        words = [word for wrapper in self._inside for word in wrapper.prefix]
+        words = []
         if os.geteuid() == 0:
             # Nobody else sees the mounts in the roots of the programs. They end with the parent
             # process.
@@ -163,8 +153,7 @@ class Launcher:
             start_new_session=True,
         )
         assert self._popen.stdout is not None
-        # Creating namespaces and mounts can take a long time on a busy machine. Wait for it here,
-        # so that programs start without delay later.
+        # Wait for the parent process here, so that programs start without delay later.
         if not self._popen.stdout.readline():
             raise Failed(f"the parent process did not start: {self.tail()}")
         self._reader = threading.Thread(target=self._read, daemon=True)
@@ -186,12 +175,6 @@ class Launcher:
             with contextlib.suppress(OSError):
                 pipe.close()
         self._log.close()
-
-    @property
-    def prefix(self) -> list[str]:
-        """The first part of a command line that runs a program in the namespaces of this
-        launcher."""
-        return ["nsenter", f"--target={self._popen.pid}", "--net", "--mount", "--"]
 
     def start(
         self,
@@ -246,25 +229,18 @@ class Launcher:
             raise Failed(f"{' '.join(run.argv)[:200]} ended with {run.status}: {self.tail()}")
         return run
 
-    def kill(self, run: Run, number: int = signal.SIGKILL) -> float:
-        """Send a signal to the program and return the time."""
-        at = time.monotonic()
-        if run.status is None:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(run.pid, number)
-        return at
-
     def stop(self, run: Run) -> Run:
         """Kill the program, and return its run with the CPU time and peak memory so far."""
-        self.kill(run)
+        if run.status is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(run.pid, signal.SIGKILL)
         return self.ended(run)
 
     def tail(self) -> str:
         """Return the last lines that the programs wrote."""
         return Path(self._log.name).read_text(errors="replace")[-500:]
 
-    def _until(self, run: Run, condition: object, timeout: float) -> Run:
-        assert callable(condition)
+    def _until(self, run: Run, condition: Callable[[], bool], timeout: float) -> Run:
         with self._changed:
             if not self._changed.wait_for(condition, timeout):
                 raise Failed(f"{' '.join(run.argv)[:200]}: still waiting after {timeout:.0f} s")
@@ -283,3 +259,16 @@ class Launcher:
                     run.ended = float(rest[3])
                     run.status = os.waitstatus_to_exitcode(int(rest[0]))
                 self._changed.notify_all()
+
+
+def in_turns(
+    launcher: Launcher,
+    commands: Mapping[str, Sequence[str]],
+    rounds: int,
+    env: Mapping[str, str] | None = None,
+) -> dict[str, list[Run]]:
+    """Run each command once to fill the caches, and then return its runs of all rounds."""
+    runs: dict[str, list[Run]] = {name: [] for name in commands}
+    for name in list(commands) * (1 + rounds):
+        runs[name].append(launcher.run(commands[name], env=env))
+    return {name: own[1:] for name, own in runs.items()}

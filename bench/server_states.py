@@ -26,9 +26,8 @@ from harness.tls import Authority
 from harness.webservers import Nginx
 from tools.servers import chroot
 
-from .services import PASSWORD
-
-HOST, WRONG_PASSWORD = "127.0.0.1", "old-pass-word"
+HOST = "127.0.0.1"
+PASSWORD, WRONG_PASSWORD = "bench-pass-word", "old-pass-word"
 TABLE, INSERT = "CREATE TABLE orders (id int)", "INSERT INTO orders VALUES (1)"
 SQL_OPTIONS = "#role=primary#table=orders#privilege=insert"
 MYSQL_SHOP = (

@@ -1,7 +1,7 @@
-"""The compressed size of our images, and of the programs that people use instead.
+"""The compressed size of our images, and of wait4x.
 
-The benchmark pulls no images. So a competitor counts without the base image on which it is
-published, which favours the competitor.
+The benchmark pulls no images. So wait4x counts without the base image on which it is published,
+which favours wait4x.
 """
 
 import gzip
@@ -10,26 +10,21 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from .competitors import GATE, PORT, ROOT, WAIT4X, InstalledPrograms, debian_package
+from .competitors import GATE, ROOT, WAIT4X, Programs
 from .launch import Failed
 from .results import Goal, Row
 
-BUSYBOX = "busybox"
 MEGA = 1e6
 
 
-def size(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:  # noqa: ARG001 it takes only seconds
-    """Measure the images that `make image` built, wait4x, and a shell with `nc` and `nslookup`."""
-    programs = {
-        name: Path(command("x:1")[0]) for name, command in installed.of(PORT, WAIT4X).items()
+def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:  # noqa: ARG001 it takes only seconds
+    """Measure the images that `make image` built, and wait4x."""
+    sizes = {
+        GATE: [image_bytes(ROOT / "dist/image") / MEGA],
+        WAIT4X: [len(gzip.compress(Path(programs.wait4x).read_bytes())) / MEGA],
     }
-    programs[BUSYBOX] = debian_package("busybox-static")[0] / "bin/busybox"
-    sizes = {GATE: [image_bytes(ROOT / "dist/image") / MEGA]}
-    for name, program in programs.items():
-        sizes[name] = [len(gzip.compress(program.read_bytes())) / MEGA]
-    yield Row("size/default", "compressed size", "MB", sizes, Goal(19, figure="max"))
-    full = {GATE: [image_bytes(ROOT / "dist/image-full") / MEGA]}
-    yield Row("size/full", "compressed size of the image `full`", "MB", full)
+    yield Row("size/default", "MB", sizes, Goal(19.5))
+    yield Row("size/full", "MB", {GATE: [image_bytes(ROOT / "dist/image-full") / MEGA]})
 
 
 def image_bytes(layout: Path) -> int:

@@ -8,11 +8,10 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from .results import Row, as_json, from_json
+from .results import Row
 
 ROOT = Path(__file__).resolve().parents[1]
 RESULTS = ROOT / "bench" / "results"
-# If one of these changes, earlier samples no longer describe the product.
 PRODUCT = ("src", "image", "examples", "requirements", "pyproject.toml")
 
 
@@ -20,7 +19,7 @@ PRODUCT = ("src", "image", "examples", "requirements", "pyproject.toml")
 class Section:
     """The rows of one measure, and the circumstances of its run.
 
-    `versions` maps each program's name to its version. `load` describes how busy the machine was.
+    `versions` has the version of each competitor. `load` describes how busy the machine was.
     """
 
     date: str
@@ -35,7 +34,7 @@ def read(file: Path) -> dict[str, Section]:
     """Return the sections of a file, by the names of their measures. The file may be missing."""
     stored = json.loads(file.read_text()) if file.exists() else {}
     return {
-        name: Section(**section | {"rows": [from_json(row) for row in section["rows"]]})
+        name: Section(**section | {"rows": [Row(**row) for row in section["rows"]]})
         for name, section in stored.items()
     }
 
@@ -43,7 +42,7 @@ def read(file: Path) -> dict[str, Section]:
 def write(file: Path, measure: str, section: Section) -> None:
     """Replace the section of one measure, and keep the others."""
     stored = {
-        name: vars(kept) | {"rows": [as_json(row) for row in kept.rows]}
+        name: vars(kept) | {"rows": [_as_json(row) for row in kept.rows]}
         for name, kept in (read(file) | {measure: section}).items()
     }
     file.parent.mkdir(parents=True, exist_ok=True)
@@ -51,6 +50,10 @@ def write(file: Path, measure: str, section: Section) -> None:
     partial = file.with_suffix(".partial")
     partial.write_text(json.dumps(stored, indent=1) + "\n")
     partial.replace(file)
+
+
+def _as_json(row: Row) -> dict[str, object]:
+    return {"key": row.key, "unit": row.unit, "samples": row.samples}
 
 
 def today() -> str:
@@ -63,11 +66,6 @@ def commit() -> str:
     head = _git("rev-parse", "--short", "HEAD").stdout.strip()
     changes = _git("status", "--porcelain", "--", *PRODUCT, "bench", ":!bench/results").stdout
     return f"{head}-dirty" if changes else head
-
-
-def is_current(section: Section) -> bool:
-    """Return True if the product has not changed since the run of this section."""
-    return _git("diff", "--quiet", section.commit, "--", *PRODUCT).returncode == 0
 
 
 def _git(*words: str) -> subprocess.CompletedProcess[str]:
@@ -84,19 +82,13 @@ def machine() -> str:
 
 
 def jiffies() -> list[int]:
-    """Return the CPU time counters of the machine, for `spent` and `load`."""
+    """Return the CPU time counters of the machine, for `load`."""
     return [int(word) for word in Path("/proc/stat").read_text().split("\n", 1)[0].split()[1:9]]
 
 
-def spent(before: list[int]) -> tuple[float, float]:
-    """Return the share of CPU time since `before` that was busy, and the share that the hypervisor
-    took."""
+def load(before: list[int]) -> str:
+    """Describe how busy the machine was since `before`, and how much time the hypervisor took."""
     elapsed = [after - was for after, was in zip(jiffies(), before, strict=True)]
     total = sum(elapsed) or 1
-    return 1 - (elapsed[3] + elapsed[4]) / total, elapsed[7] / total
-
-
-def load(before: list[int]) -> str:
-    """Describe how busy the machine was since `before`."""
-    busy, stolen = spent(before)
+    busy, stolen = 1 - (elapsed[3] + elapsed[4]) / total, elapsed[7] / total
     return f"{busy:.0%} busy, {stolen:.1%} stolen, load average {os.getloadavg()[0]:.1f}"

@@ -17,16 +17,7 @@ from service_precheck.auto import one_minute
 from service_precheck.engine.state import ExitStatus
 
 from . import further_states, server_states
-from .competitors import (
-    DEFAULT_GATE,
-    GATE,
-    HTTP,
-    STRICT_GATE,
-    STRICT_WAIT4X,
-    USUAL,
-    WAIT4X,
-    InstalledPrograms,
-)
+from .competitors import DEFAULT_GATE, GATE, STRICT_GATE, STRICT_WAIT4X, USUAL, WAIT4X, Programs
 from .launch import Failed, Launcher
 from .results import Goal, Row
 from .server_states import HOST, Checks, State
@@ -59,39 +50,40 @@ SERVICES = {
     Group.FURTHER: further_states.SERVICES,
     Group.NGINX: (server_states.http_states,),
 }
-GOALS = {Group.DATABASES: [Goal(3, subject=DEFAULT_GATE)]}
+GOALS = {Group.DATABASES: Goal(3)}
 
 
-def verdicts(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
+def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:
     """Yield a row for each state, with 1 for each program whose verdict is wrong, and totals."""
+    gate, wait4x = programs.gate, programs.wait4x
     with ThreadPoolExecutor(sum(map(len, SERVICES.values()))) as pool:
         jobs = {
-            group: [pool.submit(_rows, group, states, installed) for states in SERVICES[group]]
+            group: [pool.submit(_rows, group, states, gate, wait4x) for states in SERVICES[group]]
             for group in ((Group.NGINX,) if quick else Group)
         }
     for group, of_group in jobs.items():
         rows = [row for job in of_group for row in job.result()]
         yield from rows
         totals = {name: [sum(row.figure(name) for row in rows)] for name in rows[0].samples}
-        title = f"{group}: all {len(rows)} states"
-        yield Row(f"verdicts-total/{group}", title, UNIT, totals, *GOALS.get(group, ()))
+        yield Row(f"verdicts-total/{group}", UNIT, totals, GOALS.get(group))
 
 
-def _rows(
-    group: Group, states: Callable[[], Iterator[State]], installed: InstalledPrograms
-) -> list[Row]:
+def _rows(group: Group, states: Callable[[], Iterator[State]], gate: str, wait4x: str) -> list[Row]:
     """Return the rows of one service. Its servers stop even if a state fails."""
     running = states()
     assert isinstance(running, Generator)
     with contextlib.closing(running), Launcher() as launcher:
-        return [judged(group, state, installed, launcher) for state in running]
+        return [
+            judged(group, state, commands(state.checks, gate, wait4x), launcher)
+            for state in running
+        ]
 
 
-def judged(group: Group, state: State, installed: InstalledPrograms, launcher: Launcher) -> Row:
+def judged(group: Group, state: State, programs: dict[str, list[str]], launcher: Launcher) -> Row:
     """Run one program after another. Raise `Failed` if the state is not as intended."""
     confirm(state)
     wrong = {}
-    for name, words in commands(state.checks, installed).items():
+    for name, words in programs.items():
         state.checks.reset()
         seconds = DEFAULT_GATE_SECONDS if name == DEFAULT_GATE else 2 * WAIT_SECONDS
         status = exit_status(launcher, words, state.checks.url, seconds)
@@ -103,7 +95,7 @@ def judged(group: Group, state: State, installed: InstalledPrograms, launcher: L
         wrong[name] = [float((status == 0) != state.is_usable)]
     confirm(state)
     kind = "usable" if state.is_usable else "unusable"
-    return Row(f"verdicts/{group}/{kind}/{state.title}", state.title, UNIT, wrong)
+    return Row(f"verdicts/{group}/{kind}/{state.title}", UNIT, wrong)
 
 
 def exit_status(launcher: Launcher, words: list[str], url: str, seconds: float) -> int | None:
@@ -116,20 +108,17 @@ def exit_status(launcher: Launcher, words: list[str], url: str, seconds: float) 
         return None
 
 
-def commands(checks: Checks, installed: InstalledPrograms) -> dict[str, list[str]]:
+def commands(checks: Checks, gate: str, wait4x: str) -> dict[str, list[str]]:
     """Return the command line of each program."""
     timeout = f"--timeout={WAIT_SECONDS}s"
-    found = {}
-    paths = {name: command("")[0] for name, command in installed.of(HTTP, GATE, WAIT4X).items()}
-    if gate := paths.get(GATE):
-        found[DEFAULT_GATE] = [gate.removesuffix(GATE) + "precheck", "--", *APPLICATION]
-        found[STRICT_GATE] = [gate, f"env({VARIABLE}){checks.gate_options}", timeout]
-    if wait4x := paths.get(WAIT4X):
-        found[WAIT4X] = [wait4x, *checks.wait4x.split(), timeout]
-        found[STRICT_WAIT4X] = [wait4x, *(checks.wait4x + checks.wait4x_options).split(), timeout]
-    found[USUAL] = ["timeout", str(WAIT_SECONDS), *shlex.split(checks.usual)]
-    found[PORT_CHECK] = ["nc", "-z", HOST, str(checks.port)]
-    return found
+    return {
+        DEFAULT_GATE: [gate.removesuffix(GATE) + "precheck", "--", *APPLICATION],
+        STRICT_GATE: [gate, f"env({VARIABLE}){checks.gate_options}", timeout],
+        WAIT4X: [wait4x, *checks.wait4x.split(), timeout],
+        STRICT_WAIT4X: [wait4x, *(checks.wait4x + checks.wait4x_options).split(), timeout],
+        USUAL: ["timeout", str(WAIT_SECONDS), *shlex.split(checks.usual)],
+        PORT_CHECK: ["nc", "-z", HOST, str(checks.port)],
+    }
 
 
 def confirm(state: State) -> None:

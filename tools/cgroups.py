@@ -24,7 +24,7 @@ def hierarchies() -> list[Path]:
 
 
 def folder(controller: str, group: str = "") -> Path:
-    """Return the folder with a group's files for a controller, such as `memory` or `cpuacct`."""
+    """Return the folder with a group's files for a controller, such as `memory` or `cpu`."""
     return ROOT / group if IS_V2 else ROOT / controller / group
 
 

@@ -16,15 +16,16 @@ import dns.exception
 import dns.message
 import dns.query
 
+from bench.competitors import Programs
 from bench.launch import Failed
 from harness.cluster.helpers import ROOT, Cluster
 from harness.daemon import Daemon
 from harness.netns import inside
 from tools.cluster import __main__ as run
+from tools.cluster import images
 from tools.cluster.settings import BIN, RESOLVER
 
-from . import cpu_usage
-
+WAIT4X_IMAGE = f"{images.REGISTRY}/wait4x:1"
 # With this configuration, CoreDNS replies that names such as db-0.db.shop do not exist, as the DNS
 # root servers do.
 UPSTREAM = """.:53 {
@@ -48,6 +49,12 @@ class Network:
         self.prefix = ["nsenter", f"--net={self.file}", "--"]
 
 
+def wait4x_archive(programs: Programs) -> Path:
+    """Return the archive of `WAIT4X_IMAGE`, which contains only the static program."""
+    files = {"wait4x": (Path(programs.wait4x).read_bytes(), 0o755)}
+    return images.archive("wait4x:1", files, ["/wait4x"])
+
+
 @contextlib.contextmanager
 def running_cluster() -> Iterator[Cluster]:
     """Start a cluster. Stop it at the end, even after an error."""
@@ -57,7 +64,7 @@ def running_cluster() -> Iterator[Cluster]:
         if run.up(owner=os.getpid()) != 0:
             raise Failed("the cluster did not start")
         cluster = Cluster()
-        with cpu_usage.in_cluster_cgroup(cluster), upstream(Network(cluster.first)):
+        with upstream(Network(cluster.first)):
             yield cluster
     finally:
         run.down()

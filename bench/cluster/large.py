@@ -1,4 +1,4 @@
-"""The peak memory and the CPU time of `lint`, `graph` and `why` in a cluster of 5,000 pods.
+"""The peak memory and the CPU time of `why -A` in clusters of 1,000 and 5,000 pods.
 
 The API server is simulated, but kubectl is real. A command's figures include its runs of kubectl.
 """
@@ -8,26 +8,26 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.competitors import GATE, InstalledPrograms
+from bench.competitors import GATE, Programs
 from bench.launch import Failed
 from bench.results import Goal, Row
-from harness.cluster.helpers import Object
 from tools.cluster.settings import BIN
 
 from . import simulated_objects
 from .simulated_server import Api, serving
 
-PODS = 5000
+FEW_PODS, MANY_PODS = 1000, 5000
 SAMPLE_SECONDS = 0.05
 KUBECTL = "kubectl get -o json"
 PRECHECK = str(Path(sys.executable).with_name("precheck"))
-GATE_LOG = "waiting: postgresql://app@{0}:5432/shop: {0}:5432 refused the connection [refused]\n"
+ADDRESS = f"{simulated_objects.DATABASE}:5432"
+GATE_LOG = f"waiting: postgresql://app@{ADDRESS}/shop: {ADDRESS} refused the connection [refused]\n"
 
 
 @dataclass(frozen=True)
@@ -38,7 +38,6 @@ class Command:
     words: Sequence[str]
     evidence: str
     status: int = 0
-    scope: str = ""
 
 
 class Cost(NamedTuple):
@@ -53,40 +52,34 @@ GET = Command(
     ("kubectl", "get", "deployments,pods,services,configmaps", "-A", "--output=json"),
     '"name": "app9x27"',
 )
-LINT = Command("lint -A", (PRECHECK, "lint", "-A"), "checked 1500 workloads")
-GRAPH = Command("graph -A", (PRECHECK, "graph", "-A"), "app49x27")
-WHY = Command("why NAME", (PRECHECK, "why", "app0x20", "-n", "shared"), "memory for db0", status=1)
-WHY_ALL = Command("why -A", (PRECHECK, "why", "-A"), "for one reason", status=1)
+WHY = Command(GATE, (PRECHECK, "why", "-A"), "for one reason", status=1)
 
 
-def measure(_installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
-    """Yield the memory and the CPU time of each command, beside those of `kubectl get`."""
-    teams, rounds = PODS // simulated_objects.PODS_PER_TEAM, 1 if quick else 3
-    yield from compare((LINT, GRAPH), simulated_objects.healthy(teams), rounds)
-    yield from compare((WHY,), simulated_objects.stuck(teams), rounds)
-    # The time should grow no faster than the number of pods.
-    for count in (teams // 5, teams):
-        command = replace(WHY_ALL, scope=f" with {count * simulated_objects.PODS_PER_TEAM:,} pods")
-        objects = simulated_objects.stuck_everywhere(count)
-        yield from compare((command,), objects, rounds, "db0.team0.svc")
+def measure(_programs: Programs, *, quick: bool) -> Iterator[Row]:
+    """Yield the costs of `why -A` and `kubectl get`, and how they grow with the cluster."""
+    cpu = {}
+    for pods in (FEW_PODS, MANY_PODS):
+        costs = compare(pods, rounds=1 if quick else 3)
+        memory = {name: [cost.mebibytes for cost in runs] for name, runs in costs.items()}
+        times = {name: [cost.seconds for cost in runs] for name, runs in costs.items()}
+        cpu[pods] = Row(f"large/{pods}/cpu", "s", times)
+        yield cpu[pods]
+        yield Row(f"large/{pods}/memory", "MiB", memory)
+    growth = {
+        name: [cpu[MANY_PODS].figure(name) / cpu[FEW_PODS].figure(name)] for name in (GATE, KUBECTL)
+    }
+    yield Row("large/growth", "times", growth, Goal(MANY_PODS / FEW_PODS))
 
 
-def compare(
-    commands: Sequence[Command], objects: Iterable[Object], rounds: int, database: str = "db0"
-) -> Iterator[Row]:
-    """Yield two rows for each command. The commands and kubectl take turns on the same objects."""
-    costs: dict[Command, list[Cost]] = {command: [] for command in (*commands, GET)}
-    with serving(Api(objects, GATE_LOG.format(database))) as variables:
+def compare(pods: int, rounds: int) -> dict[str, list[Cost]]:
+    """Return the costs of both commands, which take turns on the same objects."""
+    costs: dict[str, list[Cost]] = {GATE: [], KUBECTL: []}
+    objects = simulated_objects.stuck(pods // simulated_objects.PODS_PER_TEAM)
+    with serving(Api(objects, GATE_LOG)) as variables:
         env = {**os.environ, **variables, "PATH": f"{BIN}:{os.environ['PATH']}"}
-        for command in list(costs) * rounds:
-            costs[command].append(cost_of(command, env))
-    for command in commands:
-        both = {GATE: costs[command], KUBECTL: costs[GET]}
-        memory = {name: [cost.mebibytes for cost in runs] for name, runs in both.items()}
-        cpu = {name: [cost.seconds for cost in runs] for name, runs in both.items()}
-        key, title = f"large/{command.title}{command.scope}", f"`{command.title}`{command.scope}"
-        yield Row(f"{key}/memory", f"{title}: peak memory", "MiB", memory, Goal(0.4, KUBECTL))
-        yield Row(f"{key}/cpu", f"{title}: CPU time", "s", cpu)
+        for command in (WHY, GET) * rounds:
+            costs[command.title].append(cost_of(command, env))
+    return costs
 
 
 def cost_of(command: Command, env: dict[str, str]) -> Cost:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 
 import yaml
 
-from bench.competitors import GATE, WAIT4X, InstalledPrograms
+from bench.competitors import GATE, WAIT4X, Programs
 from bench.results import Goal, Row
 from harness.cluster.helpers import IMAGES, Cluster, Namespace, Object
 from harness.cluster.migrations.deployers import FluxDeployer, repository
@@ -18,10 +18,8 @@ from harness.cluster.migrations.versions import FAILING, load_images
 from harness.cluster.policy import HARDENED
 from tools.cluster import services
 from tools.cluster.flux import Flux
-from tools.cluster.images import REGISTRY
 
-from . import images
-from .environment import running_cluster
+from .environment import WAIT4X_IMAGE, running_cluster, wait4x_archive
 
 # A gate whose target is ready opens within about a second.
 PATIENCE_SECONDS = 20
@@ -61,7 +59,7 @@ def with_wait4x(version: int) -> Files:
     database = "app:$(DB_PASSWORD)@tcp(database:3306)/shop"
     gate = {
         "name": "precheck",
-        "image": f"{REGISTRY}/{images.WAIT4X}",
+        "image": WAIT4X_IMAGE,
         "args": ["mysql", database, f"--expect-table={table}", "--timeout=0"],
         "envFrom": [{"secretRef": {"name": "database"}}],
     }
@@ -77,12 +75,13 @@ VARIANTS: dict[str, Callable[[int], Files]] = {
 }
 
 
-def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
+def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:
     """Yield two rows for each step. Each sample is the number of pods in one round: 0 or 1."""
     runs: dict[str, list[Releases]] = {variant: [] for variant in VARIANTS}
+    wait4x = wait4x_archive(programs)
     with running_cluster() as cluster, Flux(cluster.inside()) as flux:
         cluster.load(services.archive())
-        cluster.load(images.wait4x(installed))
+        cluster.load(wait4x)
         load_images(cluster)
         for _ in range(1 if quick else ROUNDS):
             for variant in VARIANTS:
@@ -94,8 +93,8 @@ def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
             early[variant] = [float(step in releases.early_starts) for releases in rounds]
             blocked[variant] = [float(step in releases.blocked_pods) for releases in rounds]
         name = step.value
-        yield Row(f"migrations/early/{name}", f"{name}: early starts", "pods", early, never)
-        yield Row(f"migrations/blocked/{name}", f"{name}: blocked pods", "pods", blocked, never)
+        yield Row(f"migrations/early/{name}", "pods", early, never)
+        yield Row(f"migrations/blocked/{name}", "pods", blocked, never)
 
 
 def run_story(cluster: Cluster, flux: Flux, variant: str) -> Releases:

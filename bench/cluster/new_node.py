@@ -6,30 +6,33 @@ image volume before they start. The node already has the images of the gates.
 Each run has its own image and its own Service, so the runs can overlap.
 """
 
+import contextlib
 import re
+import socket
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.competitors import WAIT4X, InstalledPrograms
+from bench.competitors import WAIT4X, Programs
 from bench.launch import Failed
 from bench.results import Goal, Row
-from harness.cluster.helpers import Namespace, Object, new, until
+from harness.cluster.helpers import IMAGES, Namespace, Object, new, until
 from harness.cluster.policy import installed
+from harness.netns import inside
 from service_precheck.arguments import WAIT_FOR
 from tools.cluster import images
 from tools.cluster.daemons import nodes
 from tools.cluster.settings import LOCAL_REGISTRY
 
-from . import images as competitor_images
-from . import service
-from .environment import Network, running_cluster
+from .environment import WAIT4X_IMAGE, Network, running_cluster, wait4x_archive
 from .registry import slow_registry
 
-APP_IMAGE, ANNOTATION, NO_GATE = "annotation with /app-image/", "annotation", "no gate"
+APP_IMAGE = "annotation, `/app-image/`"
+ANNOTATION, NO_GATE = "annotation", "no gate"
 VARIANTS = APP_IMAGE, ANNOTATION, WAIT4X, NO_GATE
 ROUNDS = 5
 PULL_SECONDS = 30
@@ -41,7 +44,6 @@ TOLERANCE_SECONDS = 1.5
 # looks at its containers once a second, and the fraction spreads the runs over that second.
 STAGGER_SECONDS = 32.618
 MIGRATION = "app/migrations/1_a.up.sql"
-GOAL = Goal(40, subject=APP_IMAGE)
 
 
 class Run(NamedTuple):
@@ -56,79 +58,77 @@ class Run(NamedTuple):
         return f"{self.name}-server"
 
 
-class Result(NamedTuple):
-    """The figures of one run. The application's and the server's count from the pod's creation."""
-
-    application_seconds: float
-    restarts: int
-    pull_seconds: float
-    server_seconds: float
-
-
-def measure(programs: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
-    """Yield rows for the time and the restarts, and for the actual pulls and servers."""
+def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:
+    """Yield the times from the creation of a pod until its application runs."""
     runs = [
         Run(f"shop-{turn}-{number}", variant)
         for turn in range(1 if quick else ROUNDS)
         for number, variant in enumerate(VARIANTS)
     ]
     archives = {run.name: _image(run.name) for run in runs}
-    with running_cluster() as cluster, Namespace(cluster, "new-node") as namespace:
-        cluster.load(competitor_images.wait4x(programs))
-        service.start_server(namespace, [run.server for run in runs])
-        with installed(namespace), slow_registry(cluster, archives, PULL_SECONDS):
-            results = _run_all(namespace, runs)
-
-    def samples(figure: Callable[[Result], float]) -> dict[str, list[float]]:
-        return {
-            variant: [figure(results[run]) for run in runs if run.variant == variant]
-            for variant in VARIANTS
-        }
-
-    times = samples(lambda result: result.application_seconds)
-    restarts = samples(lambda result: result.restarts)
-    pulls = samples(lambda result: result.pull_seconds)
-    servers = samples(lambda result: result.server_seconds)
-    yield Row("new-node/time", "time until the application runs", "s", times, GOAL)
-    yield Row("new-node/restarts", "restarts", "restarts", restarts)
-    yield Row("new-node/pull", "duration of the pull", "s", pulls)
-    yield Row("new-node/server", "time until the server is usable", "s", servers)
+    wait4x = wait4x_archive(programs)
+    with (
+        running_cluster() as cluster,
+        Namespace(cluster, "new-node") as usual,
+        installed(usual),
+        slow_registry(cluster, archives, PULL_SECONDS),
+    ):
+        cluster.load(wait4x)
+        _start_server(usual, runs)
+        seconds = _run_all(dict.fromkeys(runs, usual))
+    times = {name: [seconds[run] for run in runs if run.variant == name] for name in VARIANTS}
+    yield Row("new-node/time", "s", times, Goal(40))
 
 
-def _run_all(namespace: Namespace, runs: list[Run]) -> dict[Run, Result]:
-    """Start the runs one after another, and return their results."""
-    started = {}
-    with ThreadPoolExecutor(len(runs)) as pool:
-        for run in runs:
-            started[run] = pool.submit(_start, namespace, run)
+def _start_server(namespace: Namespace, runs: list[Run]) -> None:
+    """Create a server's pod, and a Service for each run that does not select it yet."""
+    web = {"name": "web", "image": IMAGES["busybox"], "command": ["sh", "-c", "exec httpd -f"]}
+    services = (
+        new("Service", run.server, spec={"selector": {run.server: "yes"}, "ports": [{"port": 80}]})
+        for run in runs
+    )
+    pod = new("Pod", "web", spec={"nodeName": nodes()[0].name, "containers": [web]})
+    namespace.apply(pod, *services)
+
+
+def _run_all(namespaces: dict[Run, Namespace]) -> dict[Run, float]:
+    """Start the runs one after another. Return the seconds until each application ran."""
+    created = {}
+    with ThreadPoolExecutor(len(namespaces)) as pool:
+        for run, namespace in namespaces.items():
+            created[run] = pool.submit(_start, namespace, run)
             time.sleep(STAGGER_SECONDS)
-    return {run: _result(namespace, run, *start.result()) for run, start in started.items()}
+    began = {run: future.result() for run, future in created.items()}
+    return {run: _running_since(namespaces[run], run) - at for run, at in began.items()}
 
 
-def _start(namespace: Namespace, run: Run) -> tuple[float, float]:
-    """Create the pod, and later make its server usable.
-
-    Return the `time.time()` of the creation, and the seconds from then until the server was usable.
-    """
+def _start(namespace: Namespace, run: Run) -> float:
+    """Create the pod, and later make its server usable. Return `time.time()` of the creation."""
+    address = namespace.get("service", run.server)["spec"]["clusterIP"]
     created, began = time.time(), time.monotonic()
     namespace.apply(_pod(run))
     time.sleep(max(0, began + SERVER_SECONDS - time.monotonic()))
-    usable = service.add_endpoint(namespace, run.server, Network(namespace.cluster.first))
-    return created, usable - began
+    namespace.kubectl("label", "pod", "web", f"{run.server}=yes")
+    usable = inside(Network(namespace.cluster.first).file, partial(_first_connection, address))
+    _check(f"the server of {run.name}", usable - began, SERVER_SECONDS)
+    return created
 
 
-def _result(namespace: Namespace, run: Run, created: float, server_seconds: float) -> Result:
-    """Wait until the application runs. Raise Failed if the run did not follow its plan."""
+def _first_connection(address: str) -> float:
+    """Try a new connection every few milliseconds. Return when the first successful one began."""
+    deadline = time.monotonic() + 30
+    while (began := time.monotonic()) < deadline:
+        with contextlib.suppress(OSError), socket.create_connection((address, 80), 0.005):
+            return began
+    raise Failed("the Service did not get an endpoint")
+
+
+def _running_since(namespace: Namespace, run: Run) -> float:
+    """Wait until the application runs, and return that time. Raise Failed if the pull was off."""
     logs = "logs", run.name, "--container=app", "--timestamps", "--tail=1"
     until(lambda: namespace.kubectl(*logs, check=False).endswith(" running\n"), namespace.evidence)
-    running = datetime.fromisoformat(namespace.kubectl(*logs).split()[0]).timestamp()
-    # The pod's status can be behind the log.
-    namespace.kubectl("wait", "pod", run.name, "--for=condition=Ready")
-    restarts = namespace.restarts()[f"{run.name}/app"]
-    pull_seconds = _pull_seconds(namespace, run)
-    _check(f"the pull of {run.name}", pull_seconds, PULL_SECONDS)
-    _check(f"the server of {run.name}", server_seconds, SERVER_SECONDS)
-    return Result(running - created, restarts, pull_seconds, server_seconds)
+    _check(f"the pull of {run.name}", _pull_seconds(namespace, run), PULL_SECONDS)
+    return datetime.fromisoformat(namespace.kubectl(*logs).split()[0]).timestamp()
 
 
 def _pull_seconds(namespace: Namespace, run: Run) -> float:
@@ -160,8 +160,7 @@ def _pod(run: Run) -> Object:
     elif run.variant == ANNOTATION:
         pod["metadata"]["annotations"] = {WAIT_FOR: server}
     elif run.variant == WAIT4X:
-        image = f"{images.REGISTRY}/{competitor_images.WAIT4X}"
         # With its defaults, wait4x would notice the server later.
         args = ["tcp", server, "--timeout=0", "--interval=100ms", "--connection-timeout=250ms"]
-        pod["spec"]["initContainers"] = [{"name": "wait4x", "image": image, "args": args}]
+        pod["spec"]["initContainers"] = [{"name": "wait4x", "image": WAIT4X_IMAGE, "args": args}]
     return pod

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.competitors import InstalledPrograms
+from bench.competitors import Programs
 from bench.results import Goal, Row
 from harness.cluster.asking import User
 from harness.cluster.helpers import Cluster, Namespace
@@ -36,7 +36,7 @@ class End(NamedTuple):
     names_cause: bool = False
 
 
-def measure(_installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
+def measure(_programs: Programs, *, quick: bool) -> Iterator[Row]:
     """Yield the times and the verdicts. A quick run has a timeout of four minutes."""
     releases = (*BROKEN, *HEALTHY_BLIND, *HEALTHY)
     with running_cluster() as cluster, ThreadPoolExecutor(len(releases)) as pool:
@@ -52,24 +52,20 @@ def measure(_installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
 
     broken = samples(BROKEN).items()
     times = {name: [end.seconds for end in own] for name, own in broken}
-    yield Row("rollout/stop", "time until a broken release stops", "s", times, Goal(0.5, KUBECTL))
+    yield Row("rollout/stop", "s", times, Goal(0.5, KUBECTL))
     late = {name: [float(time > EARLY_SECONDS) for time in own] for name, own in times.items()}
-    yield Row(
-        "rollout/late", "broken releases that stop late", "releases", late, Goal(0.2, figure="mean")
-    )
+    yield Row("rollout/late", "releases", late, Goal(0.2, figure="mean"))
     unnamed = {name: [float(not end.names_cause) for end in own] for name, own in broken}
     none = Goal(0, figure="max")
-    yield Row("rollout/unnamed", "broken releases without their cause", "releases", unnamed, none)
+    yield Row("rollout/unnamed", "releases", unnamed, none)
     for key, chosen in (("healthy", HEALTHY), ("blind", HEALTHY_BLIND)):
         failed = {name: [float(e.has_failed) for e in own] for name, own in samples(chosen).items()}
-        yield Row(f"rollout/{key}", f"{key} releases that fail", "releases", failed, none)
+        yield Row(f"rollout/{key}", "releases", failed, none)
     probed = (ends[item.name] for item in (*HEALTHY, *HEALTHY_BLIND) if item.has_probes)
     lags = [end[OURS].seconds - end[KUBECTL].seconds for end in probed if not end[OURS].has_failed]
-    yield Row("rollout/lag", "time from kubectl's success to ours", "s", {OURS: lags}, Goal(3))
-    yield Row(
-        "rollout/requests", "requests in an idle minute", "requests", {OURS: [requests]}, Goal(60)
-    )
-    yield Row("rollout/cpu", "CPU time in an idle minute", "s", {OURS: [cpu_time]}, Goal(3))
+    yield Row("rollout/lag", "s", {OURS: lags}, Goal(3))
+    yield Row("rollout/requests", "requests", {OURS: [requests]}, Goal(60))
+    yield Row("rollout/cpu", "s", {OURS: [cpu_time]}, Goal(3))
 
 
 def trial(cluster: Cluster, release: Release, timeout: int) -> dict[str, End]:

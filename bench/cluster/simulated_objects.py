@@ -10,6 +10,7 @@ from enum import Enum, auto
 
 from harness.cluster.helpers import Object
 
+DATABASE = "db0.team0.svc"
 APPLICATIONS = 28
 PODS_PER_TEAM = 100
 STARTED = "2026-01-01T00:00:00Z"
@@ -25,36 +26,20 @@ class State(Enum):
     AT_THE_GATE = auto()
 
 
-def healthy(teams: int) -> Iterator[Object]:
-    """Yield a namespace for each team. Everything is up."""
-    for team in range(teams):
-        namespace, database = f"team{team}", f"db{team}"
-        yield from Workload(namespace, database, 5432).objects()
-        yield from _clients(team, namespace, database, State.UP)
-
-
 def stuck(teams: int) -> Iterator[Object]:
-    """Yield one namespace, `shared`. All gates wait for `db0`, which fits on no node."""
-    for team in range(teams):
-        state = State.UP if team else State.UNSCHEDULABLE
-        yield from Workload("shared", f"db{team}", 5432, state=state).objects()
-        yield from _clients(team, "shared", "db0", State.AT_THE_GATE)
-
-
-def stuck_everywhere(teams: int) -> Iterator[Object]:
-    """Yield a namespace for each team. All gates wait for `db0` in the first one."""
+    """Yield a namespace for each team. All gates wait for `DATABASE`, which fits on no node."""
     for team in range(teams):
         namespace, state = f"team{team}", State.UP if team else State.UNSCHEDULABLE
         yield from Workload(namespace, f"db{team}", 5432, state=state).objects()
-        yield from _clients(team, namespace, "db0.team0.svc", State.AT_THE_GATE)
+        yield from _clients(team, namespace)
 
 
-def _clients(team: int, namespace: str, database: str, gated_state: State) -> Iterator[Object]:
+def _clients(team: int, namespace: str) -> Iterator[Object]:
     """Yield a team's cache, and its applications. These call each other in a tree."""
     cache = f"cache{team}"
     yield from Workload(namespace, cache, 6379).objects()
     for number in range(APPLICATIONS):
-        settings = {"DATABASE_URL": f"postgresql://app@{database}:5432/shop", "REDIS_HOST": cache}
+        settings = {"DATABASE_URL": f"postgresql://app@{DATABASE}:5432/shop", "REDIS_HOST": cache}
         if number:
             settings["API_URL"] = f"http://app{team}x{number // 3}:8080"
         has_gate = number % 2 == 0
@@ -65,7 +50,7 @@ def _clients(team: int, namespace: str, database: str, gated_state: State) -> It
             replicas=4 if has_gate else 3,
             settings=settings,
             has_gate=has_gate,
-            state=gated_state if has_gate else State.UP,
+            state=State.AT_THE_GATE if has_gate else State.UP,
         ).objects()
 
 

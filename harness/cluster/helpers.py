@@ -43,8 +43,6 @@ IMAGES = {
         ("mariadb", "zookeeper", "gcr.io/etcd-development/etcd", "debian"),
         f"{images.REGISTRY}/services:1",
     ),
-    # Only the benchmark builds this image.
-    **dict.fromkeys(("apache/airflow", "postgres", "redis"), f"{images.REGISTRY}/airflow:3.3.2"),
     "busybox": f"{images.REGISTRY}/busybox:1",
 }
 TIMEOUT_SECONDS = 120.0

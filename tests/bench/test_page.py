@@ -1,6 +1,5 @@
-"""A run stores its samples, and the page of the benchmarks shows them."""
+"""A run stores its samples, and the pages show them."""
 
-import json
 import re
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -8,22 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from bench import docs_tables, store
+from bench import docs_tables, session, store
 from bench.competitors import DEFAULT_GATE, GATE, WAIT4X
 from bench.docs_tables import TABLES, Samples
 from bench.launch import Failed
-from bench.results import Row
-from bench.session import Session, parser
+from bench.results import Goal, Row
 from bench.size import image_bytes
 from docgen.docs_tables import DOCS
 from image.layout import File, Layout
-
-MEASURES = "first", "second"
-
-
-def session(folder: Path, *arguments: str) -> Session:
-    options = parser("bench", "", MEASURES).parse_args([f"--output={folder}", *arguments])
-    return Session("local", options)
 
 
 def stored(folder: Path, *rows: Row) -> Samples:
@@ -33,106 +24,80 @@ def stored(folder: Path, *rows: Row) -> Samples:
 
 @pytest.mark.slow
 def test_a_failed_measure_keeps_its_earlier_samples(tmp_path: Path) -> None:
-    """A run stores each measure at once. Half a measure replaces nothing."""
+    """Half a measure replaces nothing, and the next measure still runs."""
 
-    def failing() -> Iterator[Row]:
-        yield Row("k", "t", "ms", {GATE: [2]})
-        raise Failed("no luck")
+    def giving(value: int, *, fails: bool = False) -> session.Measure:
+        def measure(_programs: object, *, quick: bool) -> Iterator[Row]:
+            yield Row("k", "ms", {GATE: [value]})
+            if fails:
+                raise Failed("no luck")
 
-    run = session(tmp_path)
-    for name in MEASURES:
-        assert run.measure(name, name, lambda: [Row("k", "t", "ms", {GATE: [1]})])
-    before = (tmp_path / "local.json").read_text()
-    assert tuple(json.loads(before)) == MEASURES
-    assert not run.measure("first", "first", failing)
-    assert run.finish() == 1
-    assert (tmp_path / "local.json").read_text() == before
+        return measure
 
-
-@pytest.mark.slow
-def test_resume_skips_only_current_measures(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """A measure runs again if the product has changed since its samples were stored."""
-    for name, commit in zip(MEASURES, ("new", "old"), strict=True):
-        store.write(tmp_path / "local.json", name, store.Section("", commit, "", {}, "", []))
-    assert session(tmp_path, "--resume").chosen(MEASURES) == [*MEASURES]
-    monkeypatch.setattr(store, "is_current", lambda section: section.commit == "new")
-    assert session(tmp_path, "--resume").chosen(MEASURES) == ["second"]
-    assert session(tmp_path, "--only=first").chosen(MEASURES) == ["first"]
+    options = session.parser("bench", "", ()).parse_args([f"--output={tmp_path}"])
+    assert session.run("local", {"first": giving(1), "second": giving(1)}, options) == 0
+    assert session.run("local", {"first": giving(2, fails=True), "second": giving(2)}, options) == 1
+    sections = store.read(tmp_path / "local.json").values()
+    assert [section.rows[0].figure(GATE) for section in sections] == [1, 2]
 
 
-def test_each_delay_has_its_cost(tmp_path: Path) -> None:
-    """A cell has the mean delay, and the connections or queries."""
-    rows = []
-    for key in docs_tables.WAITS:
-        rows.append(Row(f"lateness/{key}", "", "ms", {GATE: [1, 1, 10]}))
-        rows.append(Row(f"lateness-cost/{key}", "", "queries", {GATE: [70]}))
-    (line,) = TABLES["lateness"](stored(tmp_path, *rows)).splitlines()[2:]
-    assert line == f"| {GATE} |" + " 4 ms (70) |" * len(docs_tables.WAITS)
+@pytest.mark.parametrize(
+    ("goal", "outcome"),
+    [
+        (Goal(1), "median 1, goal 1: met"),
+        (Goal(9, figure="max"), "max 10, goal 9: MISSED"),
+        (Goal(0.5, WAIT4X), "ratio to wait4x 0.25, goal 0.5: met"),
+        (Goal(0.5, WAIT4X, "mean"), "ratio to wait4x 1, goal 0.5: MISSED"),
+    ],
+)
+def test_goals(goal: Goal, outcome: str) -> None:
+    """A goal limits our figure, or its ratio to a competitor's."""
+    row = Row("k", "ms", {GATE: [1, 1, 10], WAIT4X: [4, 4, 4]}, goal)
+    assert row.report() == f"k (ms): {GATE} 1 (1 to 10); wait4x 4; {outcome}"
 
 
-def test_a_comparison_shows_medians(tmp_path: Path) -> None:
-    """Only stored rows appear, with their run. The best figure is bold."""
-    row = Row("cpu/port", "", "ms", {GATE: [1, 4, 10], WAIT4X: [3], "loop": [9]})
-    samples = stored(tmp_path, row)
-    assert TABLES["cpu"](samples).splitlines()[2:] == [
-        "| checking a port (ms) | 4 | **3** | 9 (loop) |"
-    ]
-    assert "2026-01-02 (`abc`)" in samples.runs()
-
-
-def test_the_table_shows_missed_outages(tmp_path: Path) -> None:
-    """A watcher that missed an outage differs from one that did not run."""
-    figures = {"failed (%)": [50.0], "competitor's checks": [6.0], "django-health-check": [4.0]}
-    samples = stored(
-        tmp_path,
-        Row("outage/killed", "killed", "s", figures),
-        Row("outage/frozen", "frozen", "s", {"failed (%)": [99], "monitor": [0], "alerts": [0]}),
-    )
-    assert TABLES["outages"](samples).splitlines()[2:] == [
-        "| killed | 50% | none | **4.0** |  |",
-        "| frozen | 99% | 0.0 |  | none |",
-    ]
+def test_the_table_of_costs(tmp_path: Path) -> None:
+    """Each line has the figure that its label names, and the best one is bold."""
+    keys = {key for key, _ in docs_tables.COSTS.values()}
+    rows = (Row(key, "s", {GATE: [1, 1, 10], WAIT4X: [3]}) for key in keys)
+    lines = TABLES["costs"](stored(tmp_path, *rows)).splitlines()
+    assert "| late user at MariaDB: mean delay (s) | 4 | **3** |" in lines
+    assert "| late user at MariaDB: longest delay (s) | 10 | **3** |" in lines
+    assert "| start: CPU time (s) | **1** | 3 |" in lines
 
 
 def test_the_table_of_migrations_adds_up_all_rounds(tmp_path: Path) -> None:
-    """An error in a single round appears, with its step. A step without errors has no row."""
+    """An error in a single round counts."""
     samples = stored(
         tmp_path,
-        Row("migrations/early/install", "", "pods", {GATE: [0, 0], WAIT4X: [0, 1]}),
-        Row("migrations/early/upgrade", "", "pods", {GATE: [0, 0], WAIT4X: [1, 1]}),
-        Row("migrations/blocked/install", "", "pods", {GATE: [0, 0], WAIT4X: [0, 0]}),
+        Row("migrations/early/install", "pods", {GATE: [0, 0], WAIT4X: [0, 1]}),
+        Row("migrations/early/upgrade", "pods", {GATE: [0, 0], WAIT4X: [1, 1]}),
+        Row("migrations/blocked/install", "pods", {GATE: [0, 0], WAIT4X: [0, 0]}),
     )
-    assert TABLES["migrations"](samples).splitlines()[2:] == [
-        "| *early starts, of 4* | **0** | 3 |",
-        "| install | 0 | 1 |",
-        "| upgrade | 0 | 2 |",
-        "| *blocked pods, of 2* | 0 | 0 |",
-    ]
+    head, _, *lines = TABLES["migrations"](samples).splitlines()
+    assert head == "| in 4 releases | early starts | blocked pods |"
+    assert lines == [f"| {GATE} | **0** | 0 |", "| wait4x | 3 | 0 |"]
 
 
-def test_each_group_of_verdicts_has_its_total(tmp_path: Path) -> None:
-    """A state without errors has no row, and a program without verdicts has no total."""
-
-    def state(key: str, wrong: dict[str, list[float]]) -> Row:
-        return Row(f"verdicts/{key}", key.rpartition("/")[2], "", wrong)
-
+def test_the_tables_of_verdicts(tmp_path: Path) -> None:
+    """Each group has its total, and each state its errors. A program may have no verdict."""
     samples = stored(
         tmp_path,
-        state("databases/usable/healthy", {DEFAULT_GATE: [0], WAIT4X: [0]}),
-        state("databases/usable/console", {DEFAULT_GATE: [0], WAIT4X: [1]}),
-        state("databases/unusable/locked", {DEFAULT_GATE: [1], WAIT4X: [1]}),
-        state("further/unusable/alarm", {DEFAULT_GATE: [1], WAIT4X: [0]}),
-        state("nginx/usable/healthy", {WAIT4X: [0]}),
+        Row("verdicts/databases/usable/console", "", {DEFAULT_GATE: [0], WAIT4X: [1]}),
+        Row("verdicts/databases/unusable/locked", "", {DEFAULT_GATE: [1], WAIT4X: [1]}),
+        Row("verdicts/further/unusable/alarm", "", {DEFAULT_GATE: [1], WAIT4X: [0]}),
+        Row("verdicts/nginx/usable/healthy", "", {WAIT4X: [0]}),
     )
     assert TABLES["verdicts"](samples).splitlines()[2:] == [
-        "| *wrong in 3 states of databases* | **1** | 2 |",
-        "| locked | accepts | accepts |",
-        "| console |  | refuses |",
-        "| *wrong in 1 further states* | 1 | **0** |",
-        "| alarm | accepts |  |",
-        "| *wrong in 1 states of nginx* | n/a | 0 |",
+        "| 2 states of databases | **1** | 2 |",
+        "| 1 further states | 1 | **0** |",
+        "| 1 states of nginx | n/a | 0 |",
+    ]
+    assert [line for line in TABLES["states"](samples).splitlines() if "usable" in line] == [
+        "| locked (unusable) | accepts | accepts |",
+        "| console (usable) |  | refuses |",
+        "| alarm (unusable) | accepts |  |",
+        "| healthy (usable) | n/a |  |",
     ]
 
 
@@ -144,15 +109,10 @@ def test_the_size_of_an_image(tmp_path: Path) -> None:
     assert image_bytes(layout.folder) == 200
 
 
-def test_the_page_matches_the_samples() -> None:
-    """The page has every table, and `make docs` would not change any."""
-    page = (DOCS / "explanations/benchmarks.md").read_text()
-    shown = dict(re.findall(r"(?s)<!-- bench:(\w+) -->\n(.*?)<!-- end -->", page))
-    assert shown == {
-        name: docs_tables.content(f"bench:{name}", DOCS) for name in (*TABLES, "machine")
-    }
-
-
-def test_the_readme_matches_the_samples() -> None:
-    """The comparison on the front page comes from the stored samples."""
-    assert docs_tables.content("bench:summary", DOCS) in (DOCS.parent / "README.md").read_text()
+@pytest.mark.parametrize("page", ["README.md", "docs/comparison.md", "bench/README.md"])
+def test_the_page_matches_the_samples(page: str) -> None:
+    """The page has figures, and `make docs` would not change any."""
+    text = (DOCS.parent / page).read_text()
+    shown = dict(re.findall(r"(?s)<!-- (bench:\w+) -->\n(.*?)<!-- end -->", text))
+    assert shown
+    assert shown == {mark: docs_tables.content(mark, DOCS) for mark in shown}

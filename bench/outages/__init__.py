@@ -1,1 +1,0 @@
-"""The benchmark of the monitor in two public applications: `make bench SUITE=outages`."""

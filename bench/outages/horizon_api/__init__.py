@@ -1,1 +1,0 @@
-"""Our additions to Horizon, a REST service on FastAPI, SQLAlchemy and asyncpg."""

@@ -1,1 +1,0 @@
-"""Our additions to the project that `wagtail start mysite` creates."""
