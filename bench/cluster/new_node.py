@@ -21,7 +21,7 @@ from bench.competitors import WAIT4X, Programs
 from bench.launch import Failed
 from bench.results import Goal, Row
 from harness.cluster.helpers import IMAGES, Namespace, Object, new, until
-from harness.cluster.policy import installed
+from harness.cluster.policy import GATE_IMAGE, installed
 from harness.netns import inside
 from service_precheck.arguments import WAIT_FOR
 from tools.cluster import images
@@ -31,9 +31,10 @@ from tools.cluster.settings import LOCAL_REGISTRY
 from .environment import WAIT4X_IMAGE, Network, running_cluster, wait4x_archive
 from .registry import slow_registry
 
-APP_IMAGE = "annotation, `/app-image/`"
+PULL_EARLY, APP_IMAGE = "annotation, `pullEarly`", "annotation, `/app-image/`"
+BY_HAND = "hand-written gate, image volume"
 ANNOTATION, NO_GATE = "annotation", "no gate"
-VARIANTS = APP_IMAGE, ANNOTATION, WAIT4X, NO_GATE
+VARIANTS = PULL_EARLY, APP_IMAGE, BY_HAND, ANNOTATION, WAIT4X, NO_GATE
 ROUNDS = 5
 PULL_SECONDS = 30
 # This counts from the pod's creation.
@@ -70,12 +71,15 @@ def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:
     with (
         running_cluster() as cluster,
         Namespace(cluster, "new-node") as usual,
+        Namespace(cluster, "pull-early") as early,
         installed(usual),
+        installed(early, "pullEarly=true"),
         slow_registry(cluster, archives, PULL_SECONDS),
     ):
         cluster.load(wait4x)
-        _start_server(usual, runs)
-        seconds = _run_all(dict.fromkeys(runs, usual))
+        for namespace in (usual, early):
+            _start_server(namespace, runs)
+        seconds = _run_all({run: early if run.variant == PULL_EARLY else usual for run in runs})
     times = {name: [seconds[run] for run in runs if run.variant == name] for name in VARIANTS}
     yield Row("new-node/time", "s", times, Goal(40))
 
@@ -157,8 +161,12 @@ def _pod(run: Run) -> Object:
     server = f"{run.server}:80"
     if run.variant == APP_IMAGE:
         pod["metadata"]["annotations"] = {WAIT_FOR: f"{server}\nfile:///app-image/{MIGRATION}"}
-    elif run.variant == ANNOTATION:
+    elif run.variant in (ANNOTATION, PULL_EARLY):
         pod["metadata"]["annotations"] = {WAIT_FOR: server}
+    elif run.variant == BY_HAND:
+        pod["spec"]["initContainers"] = [{"name": "gate", "image": GATE_IMAGE, "args": [server]}]
+        source = {"reference": app["image"], "pullPolicy": "IfNotPresent"}
+        pod["spec"]["volumes"] = [{"name": "pull-early", "image": source}]
     elif run.variant == WAIT4X:
         # With its defaults, wait4x would notice the server later.
         args = ["tcp", server, "--timeout=0", "--interval=100ms", "--connection-timeout=250ms"]
