@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 PAUSE = 0.005
 # The gate must open within this many seconds after the driver's first success. The limit is high,
-# because it should only catch a gate that hangs. A benchmark measures the exact delay.
+# because it should only catch a gate that hangs.
 LATE = 5.0
 
 

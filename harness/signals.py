@@ -1,4 +1,4 @@
-"""The signals that the programs in tests and benchmarks inherit."""
+"""The signals that the programs in tests inherit."""
 
 import signal
 

@@ -1,4 +1,4 @@
-"""Suspend and resume gates and monitors, for the tests and the benchmark."""
+"""Suspend and resume gates and monitors."""
 
 import random
 import signal

@@ -2,7 +2,7 @@
 
 This module uses the machine's package sources, proxies and keys, but keeps its own package lists.
 It checks each package against the hash in Debian's signed index. It does not install packages or
-run their scripts. The image, the benchmarks and the test servers all use it.
+run their scripts. The image and the test servers use it.
 """
 
 import contextlib

@@ -104,16 +104,6 @@ def move(pid: int, place: Path) -> None:
         (place / "cgroup.procs").write_text(str(pid))
 
 
-def own_group(controller: str) -> str:
-    """Return the group of this process."""
-    wanted = "" if IS_V2 else controller
-    for line in Path("/proc/self/cgroup").read_text().splitlines():
-        _, controllers, group = line.split(":", 2)
-        if wanted in controllers.split(","):
-            return group.lstrip("/")
-    raise LookupError(f"this machine does not have the controller {controller}")
-
-
 def limit_memory(group: str, size: int) -> None:
     """Let the kernel kill a process if the group needs more bytes than this, and forbid swap."""
     place = folder("memory", group)
@@ -138,13 +128,6 @@ def peak_bytes(group: str) -> int:
     """Return a group's peak memory, including the page cache. Version 2 needs Linux 5.19."""
     name = "memory.peak" if IS_V2 else "memory.max_usage_in_bytes"
     return int((folder("memory", group) / name).read_text())
-
-
-def cpu_seconds(group: str) -> float:
-    """Return the CPU time that a group and its subgroups have used."""
-    if IS_V2:
-        return cpu_statistics(group)["usage_usec"] / 1e6
-    return int((folder("cpuacct", group) / "cpuacct.usage").read_text()) / 1e9
 
 
 def cpu_statistics(group: str) -> dict[str, int]:

@@ -1,10 +1,9 @@
-"""Apply the objects of the MySQL example in a random order, for the tests and the benchmark."""
+"""Apply the objects of the MySQL example in a random order."""
 
 import random
 
 from harness.cluster.helpers import EXAMPLES, Namespace, Object
 
-# The benchmark starts ten copies at once. This takes a long time on a machine with two cores.
 TIMEOUT_SECONDS = 300
 
 
@@ -25,7 +24,6 @@ def apply_one_by_one(namespace: Namespace, objects: list[Object]) -> int:
     """Apply objects, wait until the whole example is ready, and return the number of restarts."""
     for resource in objects:
         namespace.apply(resource)
-    # `rollout status` uses a watch. Ten polling loops would take CPU time from the pods.
     for workload in ("statefulset/mysql", "deployment/shop", "deployment/orders"):
         namespace.kubectl("rollout", "status", workload, f"--timeout={TIMEOUT_SECONDS}s")
     restarts = namespace.restarts()

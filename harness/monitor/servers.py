@@ -6,8 +6,7 @@
         server.reload(workers)
 
 Each server has four workers, and otherwise its default settings. `options` adds to its command
-line. The code in `before` and `after` runs around the guides' lines. The tests and the benchmark
-`servers` share this module.
+line. The code in `before` and `after` runs around the guides' lines.
 """
 
 import contextlib

@@ -4,12 +4,9 @@ Miniflux exits if it cannot reach its database at the start. Several Deployments
 side, each with its own way to wait and its own database. Each story replaces one pod of each.
 """
 
-import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
-from datetime import datetime
 
-from harness.cluster.helpers import Object, new, ready_since, until
+from harness.cluster.helpers import Object, new, until
 from harness.operator.postgres import NAME, TIMEOUT_SECONDS, Postgres
 from service_precheck.arguments import WAIT_FOR
 from tools.cluster.cloudnative_pg import MINIFLUX
@@ -18,16 +15,8 @@ from tools.cluster.images import REGISTRY
 ANNOTATION, NO_GATE = "annotation", "none"
 HIBERNATION = "cnpg.io/hibernation"
 
-
-@dataclass(frozen=True)
-class Outcome:
-    """The restarts of all pods of a Deployment, and the new pod's seconds until it was Ready."""
-
-    restarts: int
-    seconds: float
-
-
-Outcomes = Mapping[str, Outcome]
+# The restarts of all pods of each Deployment.
+Restarts = Mapping[str, int]
 
 
 def miniflux(way: str) -> Object:
@@ -54,35 +43,29 @@ def miniflux(way: str) -> Object:
 
 
 class Stories:
-    """The stories, which must begin with `cold_start`.
+    """The stories, which must begin with `cold_start`."""
 
-    `hibernation_seconds` is how long the database stays down after the pods have been replaced.
-    """
-
-    def __init__(
-        self, postgres: Postgres, deployments: list[Object], hibernation_seconds: float = 0
-    ) -> None:
+    def __init__(self, postgres: Postgres, deployments: list[Object]) -> None:
         self._postgres = postgres
         self._namespace = postgres.namespace
         self._deployments = deployments
         self._ways = [deployment["metadata"]["name"] for deployment in deployments]
-        self._hibernation_seconds = hibernation_seconds
         self._earlier_restarts: dict[str, int] = {}
 
-    def cold_start(self) -> Outcomes:
+    def cold_start(self) -> Restarts:
         """Apply everything at once. Afterwards, add a second pod, which no story replaces."""
         self._postgres.create(2, databases=[f"app_{way}" for way in self._ways])
         self._namespace.apply(*self._deployments)
         self._until(lambda: bool(self._namespace.kubectl("get", "jobs", "--output=name")))
         self._replace_pods()
-        outcomes = self._outcomes()
+        restarts = self._restarts()
         # Two pods must not run the migrations at the same time.
         self._namespace.kubectl("scale", "deployment", *self._ways, "--replicas=2")
         self._until(lambda: all(len(self._pods(way)) == 2 for way in self._ways))
-        self._outcomes()
-        return outcomes
+        self._restarts()
+        return restarts
 
-    def switchover(self) -> Outcomes:
+    def switchover(self) -> Restarts:
         """Promote the replica, and replace the pods once the old primary has stopped."""
         self._postgres.wait_healthy()
         primary = self._postgres.status()["currentPrimary"]
@@ -90,25 +73,24 @@ class Stories:
         self._until(lambda: "database system is shut down" in self._postgres.log(primary))
         self._replace_pods()
         self._until(lambda: self._postgres.status()["currentPrimary"] != primary)
-        return self._outcomes()
+        return self._restarts()
 
-    def lost_replica(self) -> Outcomes:
+    def lost_replica(self) -> Restarts:
         """Replace the pods, which must become Ready while the replica is gone."""
         self._postgres.wait_healthy()
         with self._postgres.without_replica():
             self._replace_pods()
-            return self._outcomes()
+            return self._restarts()
 
-    def hibernation(self) -> Outcomes:
+    def hibernation(self) -> Restarts:
         """Stop all instances, replace the pods, and start the instances again."""
         self._postgres.wait_healthy()
         self._postgres.annotate(f"{HIBERNATION}=on")
         self._until(lambda: not self._postgres.pods())
         self._replace_pods()
         self._until(lambda: all(_has_tried(self._pods(way)[-1]) for way in self._ways))
-        time.sleep(self._hibernation_seconds)
         self._postgres.annotate(f"{HIBERNATION}=off")
-        return self._outcomes()
+        return self._restarts()
 
     def _until(self, condition: Callable[[], bool]) -> None:
         until(condition, self._namespace.problems, TIMEOUT_SECONDS)
@@ -125,23 +107,20 @@ class Stories:
         self._namespace.kubectl("delete", "pods", *youngest, "--wait=false")
         self._until(lambda: all(len(self._pods(way)) == len(before[way]) for way in self._ways))
 
-    def _outcomes(self) -> Outcomes:
-        """Wait until all pods are Ready, and return what has happened since the last call."""
+    def _restarts(self) -> Restarts:
+        """Wait until all pods are Ready, and return the restarts since the last call."""
         self._until(lambda: all(_is_ready(pod) for way in self._ways for pod in self._pods(way)))
         restarts = self._namespace.restarts()
-        outcomes = {}
-        for way in self._ways:
-            new_restarts = sum(
+        added = {
+            way: sum(
                 count - self._earlier_restarts.get(name, 0)
                 for name, count in restarts.items()
                 if name.startswith(f"{way}-")
             )
-            pod = self._pods(way)[-1]
-            created = datetime.fromisoformat(pod["metadata"]["creationTimestamp"])
-            waited = datetime.fromisoformat(ready_since(pod)) - created
-            outcomes[way] = Outcome(new_restarts, waited.total_seconds())
+            for way in self._ways
+        }
         self._earlier_restarts = restarts
-        return outcomes
+        return added
 
 
 def _is_ready(pod: Object) -> bool:

@@ -9,7 +9,7 @@ pytestmark = [pytest.mark.timeout(600), pytest.mark.usefixtures("services")]
 
 
 def test_random_order(namespace: Namespace) -> None:
-    """Everything becomes ready without restarts. The benchmark `orders` tries many orders."""
+    """Everything becomes ready without restarts."""
     assert apply_one_by_one(namespace, shuffled(namespace)) == 0
 
 

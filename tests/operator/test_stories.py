@@ -13,7 +13,7 @@ import pytest
 
 from harness.cluster.policy import installed
 from harness.operator.postgres import Postgres
-from harness.operator.stories import ANNOTATION, NO_GATE, Outcomes, Stories, miniflux
+from harness.operator.stories import ANNOTATION, NO_GATE, Restarts, Stories, miniflux
 from tools.cluster.settings import kubeconfig
 
 pytestmark = pytest.mark.timeout(1500)
@@ -27,32 +27,32 @@ def stories(postgres: Postgres) -> Iterator[Stories]:
 
 
 @pytest.fixture(scope="module", autouse=True)
-def cold_start(stories: Stories) -> Outcomes:
+def cold_start(stories: Stories) -> Restarts:
     """Start the database and the applications."""
     return stories.cold_start()
 
 
-def test_a_cold_start(cold_start: Outcomes) -> None:
+def test_a_cold_start(cold_start: Restarts) -> None:
     """The operator creates the Secret long before the database runs."""
-    assert cold_start[ANNOTATION].restarts == 0
-    assert cold_start[NO_GATE].restarts > 0
+    assert cold_start[ANNOTATION] == 0
+    assert cold_start[NO_GATE] > 0
 
 
 def test_a_switchover(stories: Stories) -> None:
     """The new pod starts with the new primary, and the old pod keeps running."""
-    assert stories.switchover()[ANNOTATION].restarts == 0
+    assert stories.switchover()[ANNOTATION] == 0
 
 
 def test_a_lost_replica(stories: Stories) -> None:
     """The gate opens although the operator's resource is not ready."""
-    assert stories.lost_replica()[ANNOTATION].restarts == 0
+    assert stories.lost_replica()[ANNOTATION] == 0
 
 
 def test_hibernation(stories: Stories) -> None:
     """The new pod waits until the database is back."""
-    outcomes = stories.hibernation()
-    assert outcomes[ANNOTATION].restarts == 0
-    assert outcomes[NO_GATE].restarts > 0
+    restarts = stories.hibernation()
+    assert restarts[ANNOTATION] == 0
+    assert restarts[NO_GATE] > 0
 
 
 def test_a_kube_target_during_a_drain(postgres: Postgres) -> None:

@@ -3,8 +3,7 @@
 A signal ends the gate soon, whatever the gate is doing, even if it is process 1.
 
 The tests send signals at random moments. The gate gets five seconds to end, since the machine may
-be busy. That is less than the 20 s for which a C library waits for a silent DNS server. A benchmark
-measures the exact delay.
+be busy. That is less than the 20 s for which a C library waits for a silent DNS server.
 """
 
 import os

@@ -25,18 +25,11 @@ if TYPE_CHECKING:
 
 LOGS = STATE / "logs"
 AUDIT = LOGS / "audit.log"
-# The benchmark counts the write requests in the audit log and their sizes. The log must not contain
-# the data of Secrets.
-WRITES = ("create", "update", "patch", "delete", "deletecollection")
 AUDIT_POLICY = {
     "apiVersion": "audit.k8s.io/v1",
     "kind": "Policy",
     "omitStages": ["RequestReceived"],
-    "rules": [
-        {"level": "Metadata", "resources": [{"group": "", "resources": ["secrets"]}]},
-        {"level": "Request", "verbs": list(WRITES)},
-        {"level": "Metadata"},
-    ],
+    "rules": [{"level": "Metadata"}],
 }
 
 

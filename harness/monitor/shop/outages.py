@@ -1,4 +1,4 @@
-"""Ten outages of the shop. `make bench SUITE=outages` uses the same faults of the servers."""
+"""Ten outages of the shop."""
 
 import itertools
 import re

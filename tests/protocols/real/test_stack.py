@@ -1,6 +1,6 @@
 """One gate waits for eight servers that start in random order.
 
-It must not open before all drivers work. `make bench` runs twenty rounds.
+It must not open before all drivers work.
 """
 
 import json
@@ -67,7 +67,7 @@ def test_gate_opens_after_the_last_server(stack: Stack, tmp_path: Path) -> None:
     )
     assert done.status == 0, done.stdout
     assert {name for name, success in seen.items() if success.failed > opened} == set()
-    # The benchmark measures the delay. This assertion only shows that the gate does not hang.
+    # This assertion only shows that the gate does not hang.
     assert late < 5
     assert done.peak < MEMORY
     assert children == ""

@@ -2,8 +2,7 @@
 
 It must never open too early.
 
-The tests print the delay between PyMySQL's first success and the opening of the gate. `make bench`
-measures it.
+The tests print the delay between PyMySQL's first success and the opening of the gate.
 """
 
 import signal
