@@ -74,6 +74,13 @@ def test_each_example_is_clean_on_its_own(folder: Path) -> None:
     assert [finding.problem for finding in found_in(folder)] == []
 
 
+@pytest.mark.parametrize("server", ["postgres", "redis"])
+def test_the_gates_of_airflow_wait_for_its_servers(server: str) -> None:
+    """Without the file of one server, the example's gates wait for a missing Service."""
+    files = (path for path in (EXAMPLES / "airflow").glob("*.yaml") if path.stem != server)
+    assert f"no service {server};" in lint("--namespace=namespace", *map(str, files)).stdout
+
+
 AUTOSCALER = {
     "apiVersion": "autoscaling/v2",
     "kind": "HorizontalPodAutoscaler",
