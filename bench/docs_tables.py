@@ -119,7 +119,7 @@ def slower(samples: Samples) -> str:
     """Return an item about the start, for the front page's list of limits."""
     cpu, limited = samples.rows["start/cpu"], samples.rows["start/limited"]
     return (
-        "- **The gate starts more slowly than wait4x,** because it is written in Python. "
+        "- The gate starts more slowly than wait4x, because it is written in Python. "
         f"A start needs {cpu.figure(GATE):.0f} ms of CPU time instead of {cpu.figure(WAIT4X):.0f}. "
         f"Under a CPU limit of `100m`, it takes {limited.figure(GATE) / MILLI:.1f} s instead of "
         f"{limited.figure(WAIT4X) / MILLI:.1f}.\n"
