@@ -65,7 +65,7 @@ def _create_user(server: PostgreSQL) -> str:
 
 
 def _ping(url: str) -> None:
-    # A client from a URL does not retry by itself.
+    # A client from a URL does not retry on its own.
     with redis.Redis.from_url(url) as client:
         client.ping()
 
