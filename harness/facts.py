@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from service_precheck.catalogue.tested import TESTED_SERVERS
 from service_precheck.reading import parse
 from service_precheck.targets import schemes
 from service_precheck.targets.target import Target
@@ -40,8 +41,6 @@ class Facts:
     recording named `NAME-tls` may have none: it then uses the entries of the recording without TLS.
     """
 
-    # The names and versions of the servers that the tests run, like "MariaDB 10.11".
-    tested: tuple[str, ...] = ()
     # "http" or "grpc", if a service with a source folder of its own speaks that protocol.
     speaks: str = ""
     mutated_replies: Mapping[str, tuple[MutatedReply, ...]] = field(default_factory=dict)
@@ -92,12 +91,13 @@ def protocol_of(scheme: str) -> str:
 
 
 def check_version(scheme: str, server: str) -> None:
-    """Fail unless the protocol's facts list this server.
+    """Fail unless `precheck help SCHEME` lists this server as tested.
 
-    `server` is its name and version, like "MariaDB 10.11.19". The documentation lists the same
-    servers.
+    `server` is its name and version, like "MariaDB 10.11.19".
     """
-    listed = facts_of(scheme).tested
+    found = schemes.load(scheme)
+    assert found is not None
+    listed = TESTED_SERVERS.get(found.plain or found.name, ())
     assert any(
         server == name or server.startswith((f"{name}.", f"{name}-", f"{name}+")) for name in listed
-    ), f"{server} is not among {listed} in the facts of {scheme}"
+    ), f"{server} is not among {listed} in TESTED_SERVERS for {scheme}"

@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("RabbitMQ 3.10",),
     mutated_replies={"amqp": (MutatedReply(b"\x00\x32\x00\x0b", b"\x00\x32\x00\x0c", "protocol"),)},
     needs_login=("#queue=new", "#exchange=events", "#alarms"),
     uses_path=True,

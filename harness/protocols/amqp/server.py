@@ -270,5 +270,5 @@ class RabbitMQ:
 
     @property
     def version(self) -> str:
-        """Return the name and version of the product, in the format of `Facts.tested`."""
+        """Return the name and version of the product, in the format of `TESTED_SERVERS`."""
         return f"RabbitMQ {self.eval('list_to_atom(rabbit_misc:version())').strip(chr(39))}"

@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("ClickHouse 18.16",),
     mutated_replies={
         "clickhouse": (
             MutatedReply(b"200 OK", b"503 OK", "not-ready"),

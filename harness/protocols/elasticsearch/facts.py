@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("OpenSearch 2.19", "Elasticsearch 5.6", "Elasticsearch 7.17", "Elasticsearch 8.19"),
     speaks="http",
     mutated_replies={
         "elasticsearch": (

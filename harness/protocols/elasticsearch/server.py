@@ -167,7 +167,7 @@ class Node:
 
     @property
     def version(self) -> str:
-        """Return the name and version of the product, in the format of `Facts.tested`."""
+        """Return the name and version of the product, in the format of `TESTED_SERVERS`."""
         (node,) = self.request("GET", "/_nodes?filter_path=nodes.*.version")[1]["nodes"].values()
         return f"{self.product} {node['version']}"
 

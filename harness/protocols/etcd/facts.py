@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("etcd 3.4", "etcd 3.6"),
     speaks="grpc",
     mutated_replies={
         "etcd": (MutatedReply(b"\x18\x02 \x02 \x01", b"\x18\x02 \x02 \x00", "missing-object"),)

@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("grpcio 1.86",),
     mutated_replies={
         "grpc": (MutatedReply(b"\x00\x02\x08\x01", b"\x00\x02\x08\x02", "not-ready"),)
     },

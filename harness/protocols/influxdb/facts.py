@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("InfluxDB 1.6",),
     mutated_replies={
         "influxdb": (
             MutatedReply(b"204 No Content", b"503 No Content", "not-ready"),

@@ -3,6 +3,5 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("Kafka 4.4",),
     mutated_replies={"kafka": (MutatedReply(b"v=", b"v=A", "protocol"),)},
 )

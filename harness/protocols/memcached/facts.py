@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("memcached 1.6",),
     mutated_replies={
         "memcached": (MutatedReply(b"END", b"SERVER_ERROR backend failure", "not-ready"),)
     },

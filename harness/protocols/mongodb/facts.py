@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("MongoDB 8.0",),
     # A login hashes the password 10,000 to 15,000 times. The gate loads OpenSSL (`_hashlib`) for
     # this.
     mutated_replies={

@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("Mosquitto 2.0",),
     mutated_replies={"mqtt": (MutatedReply(b"\x20\x02\0\0", b"\x20\x02\0\x05", "auth-refused"),)},
     user_alone=True,
 )

@@ -4,7 +4,6 @@ from harness.facts import Facts, MutatedReply
 
 _READ_ONLY = MutatedReply(b"\x09read_only\x03OFF", b"\x09read_only\x03YES", "read-only")
 FACTS = Facts(
-    tested=("MariaDB 10.11", "MySQL 9.7"),
     mutated_replies={
         "mysql": (_READ_ONLY,),
         "mysql-migration": (MutatedReply(b"\x0242\x011", b"\x0242\x010", "migration-pending"),),

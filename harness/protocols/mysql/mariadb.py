@@ -248,5 +248,5 @@ class MariaDB:
 
     @property
     def version(self) -> str:
-        """Return the name and version of the product, in the format of `Facts.tested`."""
+        """Return the name and version of the product, in the format of `TESTED_SERVERS`."""
         return f"MariaDB {self.sql('SELECT @@version')[0][0].partition('-')[0]}"

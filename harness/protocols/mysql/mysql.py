@@ -123,7 +123,7 @@ class MySQL(MariaDB):
 
     @property
     def version(self) -> str:
-        """Return the name and version of the product, in the format of `Facts.tested`."""
+        """Return the name and version of the product, in the format of `TESTED_SERVERS`."""
         return f"MySQL {self.sql('SELECT @@version')[0][0].partition('-')[0]}"
 
 

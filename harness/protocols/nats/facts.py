@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("NATS 2.9", "NATS 2.15"),
     mutated_replies={
         "nats": (
             MutatedReply(b'"num_replicas":1', b'"num_replicas":3', "no-leader"),

@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("PostgreSQL 15", "PgBouncer 1.18", "Pgpool-II 4.3"),
     mutated_replies={
         "postgresql": (
             MutatedReply(b"\x01f\x00\x00\x00\x03off", b"\x01t\x00\x00\x00\x03off", "read-only"),

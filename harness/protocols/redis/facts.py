@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("Redis 7.0", "Valkey 9.1"),
     mutated_replies={
         "redis": (
             MutatedReply(b"role:master", b"role:slave\r", "not-ready"),

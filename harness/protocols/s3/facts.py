@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("MinIO 2025", "SeaweedFS 4.09"),
     speaks="http",
     mutated_replies={"s3": (MutatedReply(b"<Key>", b"<Kex>", "missing-object"),)},
     uses_path=True,

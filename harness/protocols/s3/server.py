@@ -57,7 +57,7 @@ class Store(Daemon):
 
     @property
     def version(self) -> str:
-        """The name and version of the server, in the format of `Facts.tested`."""
+        """The name and version of the server, in the format of `TESTED_SERVERS`."""
         raise NotImplementedError
 
     def client(self) -> Minio:

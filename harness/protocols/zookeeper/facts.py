@@ -3,7 +3,6 @@
 from harness.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("ZooKeeper 3.8", "ZooKeeper 3.9"),
     mutated_replies={
         "zookeeper": (MutatedReply(b"Mode: standalone", b"Mode: follower\n\n", "not-ready"),)
     },
