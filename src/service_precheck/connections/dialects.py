@@ -33,7 +33,7 @@ def example(name: str) -> str:
     if name.startswith(("sqlite", "duckdb")):
         return f"{name}:////data/orders.db#table=orders"
     database = "?service_name=orders" if name.startswith("oracle") else "orders"
-    return f"{name}://app@db.shop.svc/{database}#password-file=/run/secrets/db"
+    return f"{name}://app@db/{database}#password-file=/run/secrets/db"
 
 
 def is_installed(name: str) -> bool:

@@ -219,7 +219,7 @@ _AMQP = Scheme(
         "and has the queues and exchanges that you name"
     ),
     not_proves="that the user may publish or consume",
-    example="amqp://shop@rabbitmq/orders#password-file=/run/secrets/rabbitmq#queue=new",
+    example="amqp://shop@rabbitmq/orders#password-file=/secrets/mq#queue=new",
     cost="one connection, one channel, and three lines in the broker's log",
     logins=("PLAIN",),
     causes=(
@@ -248,8 +248,7 @@ SCHEMES = (
     _AMQP,
     _AMQP.over_tls(
         "amqps",
-        "amqps://rabbitmq.shop.svc#ca=/tls/ca.crt#mechanism=external#cert=/tls/tls.crt"
-        "#key=/tls/tls.key",
+        "amqps://mq#mechanism=external#cert=/tls/tls.crt#key=/tls/tls.key",
         TLS_ONLY,
         logins=("PLAIN", "EXTERNAL"),
         port=default_port("amqps"),

@@ -269,10 +269,7 @@ SCHEMES = (
             "the level in `consistency`"
         ),
         not_proves="that the user may write",
-        example=(
-            "cassandra://app@db.shop.svc/shop#password-file=/run/secrets/db#table=orders"
-            "#consistency=local_quorum"
-        ),
+        example="cassandra://db.shop.svc/shop#table=orders#consistency=local_quorum",
         cost="a few small reads; with `table`, up to 48 more; a login adds a bcrypt check",
         logins=("PLAIN",),
         causes=(

@@ -194,10 +194,7 @@ SCHEMES = (
         probe,
         proves="the cluster serves a linearizable read, which needs a majority of its members",
         not_proves="that the cluster accepts writes, unless you set `alarms`",
-        example=(
-            "etcd://etcd-0.etcd.infra.svc,etcd-1.etcd.infra.svc,etcd-2.etcd.infra.svc"
-            "#ca=/tls/ca.crt"
-        ),
+        example="etcd://etcd-0.etcd,etcd-1.etcd,etcd-2.etcd#ca=/tls/ca.crt",
         cost=(
             "one read and one status request; a login adds a bcrypt check and an entry in the "
             "cluster's log"

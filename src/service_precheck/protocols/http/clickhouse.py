@@ -109,7 +109,7 @@ SCHEMES = (
         probe,
         proves="the server accepts the login, and answers queries in the database over HTTP",
         not_proves="that the native port works, or that tables accept writes",
-        example="clickhouse://app@clickhouse.shop.svc/shop#password-file=/run/secrets/clickhouse",
+        example="clickhouse://app@clickhouse/shop#password-file=/run/secrets/db",
         cost="one request with a query, and one more for each table",
         logins=("password",),
         causes=(*dict.fromkeys(_CAUSES.values()), Cause.AUTH_REQUIRED, Cause.NOT_READY),

@@ -242,7 +242,7 @@ SCHEMES = (
             "broker only has to ask for credentials"
         ),
         not_proves="that the user may write or read, or that the controllers have a quorum",
-        example="kafka://kafka-0.kafka.shop.svc,kafka-1.kafka.shop.svc#topic=orders#min-isr=2",
+        example="kafka://kafka-0.kafka,kafka-1.kafka#topic=orders#min-isr=2",
         cost="a connection to each checked broker, and a few small requests",
         logins=(*MECHANISMS, BEARER),
         causes=(

@@ -298,7 +298,7 @@ SCHEMES = (
             "credentials and passes the checks that the options add"
         ),
         not_proves="that the server takes writes, unless you set `role=primary`",
-        example="mysql://app@db.shop.svc/orders#password-file=/run/secrets/db#role=primary",
+        example="mysql://app@db/orders#password-file=/run/secrets/db#role=primary",
         cost="one connection and one login",
         logins=(*LOGINS, "auth_socket", "unix_socket"),
         causes=(

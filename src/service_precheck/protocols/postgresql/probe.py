@@ -311,7 +311,7 @@ SCHEMES = (
         not_proves=(
             "that commits succeed: the disk may be full, or the primary may wait for a standby"
         ),
-        example="postgresql://app@db.shop.svc/orders#password-file=/run/secrets/db#role=primary",
+        example="postgresql://app@db/orders#password-file=/secrets/db#role=primary",
         cost="one backend process and one query; each check of the schema adds one or two",
         logins=(
             *("scram-sha-256", "scram-sha-256-plus", "md5", "password", "ldap", "pam", "radius"),

@@ -301,7 +301,7 @@ SCHEMES = (
     _REDIS,
     _REDIS.over_tls(
         "rediss",
-        "rediss://cache.shop.svc/3#ca=/tls/ca.crt#user=app#password-file=/run/secrets/redis",
+        "rediss://app@cache/3#ca=/tls/ca.crt#password-file=/secrets/redis",
         TLS_OPTIONS_BESIDE_KEY,
     ),
 )

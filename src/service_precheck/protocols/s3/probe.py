@@ -268,7 +268,7 @@ _S3 = Scheme(
         "and the user may read it"
     ),
     not_proves="that the user may write to the bucket",
-    example="s3://uploader@minio.shop.svc:9000/uploads#password-file=/run/secrets/s3",
+    example="s3://uploader@minio:9000/uploads#password-file=/run/secrets/s3",
     cost="one to three requests that read no object",
     logins=("AWS Signature Version 4",),
     causes=(
@@ -293,8 +293,7 @@ SCHEMES = (
     _S3,
     _S3.over_tls(
         "s3s",
-        "s3s://s3.eu-central-1.amazonaws.com/uploads#user=AKIAEXAMPLE"
-        "#password-file=/run/secrets/aws",
+        "s3s://s3.eu-central-1.amazonaws.com/uploads#aws-iam",
         security.TLS_OPTIONS,
         port=default_port("s3s"),
     ),

@@ -220,7 +220,7 @@ SCHEMES = (
         probe,
         proves="a server opens a session, which needs a quorum; with a path, the znode exists",
         not_proves="that the other servers are up, unless you set `voters`",
-        example="zookeeper://zk-0.zk.hdfs.svc,zk-1.zk.hdfs.svc,zk-2.zk.hdfs.svc#voters=2",
+        example="zookeeper://zk-0.zk,zk-1.zk,zk-2.zk#voters=2",
         cost=(
             "two writes, which start and end a session (with `voters`, two for each voter); "
             "without a quorum, only a line in the server's log"
