@@ -159,8 +159,8 @@ class Parser(argparse.ArgumentParser):
 
     def _add_option(self, option: AnyOption, *, has_variable: bool) -> None:
         meaning = option.meaning
-        if option.kind is not FLAG and (default := option.default_text()):
-            meaning += f" (default: {default})"
+        if remarks := option.remarks():
+            meaning += f" ({'; '.join(remarks)})"
         if has_variable:
             meaning += f" [{variable(option)}]"
         add = partial(self.options.add_argument, dest=option.name, action="append", help=meaning)

@@ -41,6 +41,15 @@ def test_several_as_copied_from_a_log() -> None:
 
 
 @pytest.mark.parametrize("runtime", Runtime)
+def test_the_command_prints_all_advice(runtime: Runtime) -> None:
+    """No subcommand or scheme hides the page of a cause, and `--in` leads to each remedy."""
+    text = " ".join(call("help", *Cause, f"--in={runtime}").stdout.split())
+    for advice in remedies.ADVICE.values():
+        for part in (advice.meaning, advice.anywhere, advice.by_runtime.get(runtime, "")):
+            assert part.replace("`", "") in text
+
+
+@pytest.mark.parametrize("runtime", Runtime)
 def test_no_word_is_split(runtime: Runtime) -> None:
     """An option such as `#password-file=` stays on one line, so that you can copy it."""
     for name, advice in remedies.ADVICE.items():

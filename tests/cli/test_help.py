@@ -8,11 +8,12 @@ import pytest
 
 from harness.command_line import understand
 from harness.process import CLI, GATE, SOURCE, call, run
-from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, spellings
-from service_precheck.cli import dispatch
+from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, spellings, variable
+from service_precheck.catalogue.tested import TESTED_SERVERS
+from service_precheck.cli import dispatch, subcommands
 from service_precheck.cli.help import known_words
 from service_precheck.cli.subcommands import overview
-from service_precheck.targets import schemes
+from service_precheck.targets import auto, schemes
 
 Capture = pytest.CaptureFixture[str]
 
@@ -33,7 +34,60 @@ def test_every_scheme_has_a_page(name: str, capsys: Capture) -> None:
     assert scheme is not None
     listed = [line.split()[0].partition("=")[0] for line in lines if line.startswith("  #")]
     assert sorted(listed) == sorted(f"#{option.name}" for option in scheme.options)
-    assert max(map(len, lines)) <= 80
+    assert max(map(len, (example, *lines))) <= 80
+
+
+def unwrapped(text: str) -> str:
+    return " ".join(text.split())
+
+
+@pytest.mark.parametrize(
+    ("topic", "fact"),
+    [
+        ("postgresql", "aliases postgres://, pg://"),
+        ("postgresql", "default port 5432"),
+        ("postgresql", "authentication scram-sha-256, "),
+        ("postgresql", "cost per attempt one backend process"),
+        ("postgresql", "specific causes auth-refused, "),
+        ("postgresql", "tested with PostgreSQL "),
+        ("amqp", "default port 5672 with TLS amqps://, default port 5671"),
+        ("amqps", "default port 5671 without TLS amqp://, default port 5672"),
+        ("rediss", "tested with Redis "),
+        ("mssql", "attempt timeout 10s"),
+        ("kube", "not in an annotation"),
+    ],
+)
+def test_the_details_of_a_scheme(topic: str, fact: str, capsys: Capture) -> None:
+    """The page is the reference for a scheme."""
+    assert fact in unwrapped(page(topic, capsys))
+
+
+@pytest.mark.parametrize("name", TESTED_SERVERS)
+def test_all_tested_servers_appear(name: str, capsys: Capture) -> None:
+    """A misspelled scheme in the list would hide its servers."""
+    assert f"tested with {', '.join(TESTED_SERVERS[name])}" in unwrapped(page(name, capsys))
+
+
+def test_the_options_of_auto(capsys: Capture) -> None:
+    """The page lists them all, and shows that the login is on by default."""
+    text = page("auto", capsys)
+    assert re.findall(r"(?m)^  #([\w-]+)", text) == [option.name for option in auto.SCHEME.options]
+    assert "sends no password (default: true)" in unwrapped(text)
+
+
+@pytest.mark.parametrize("subcommand", SUBCOMMANDS)
+def test_the_options_of_a_subcommand(subcommand: str, capsys: Capture) -> None:
+    """The page has each option with its default, in 80 columns."""
+    text = page(subcommand, capsys)
+    assert max(map(len, text.splitlines())) <= 80
+    # argparse also breaks lines after hyphens.
+    joined = "".join(text.split())
+    for option in subcommands.load(subcommand).SYNTAX.options:
+        assert f"--{option.name}" in text
+        if option.default:
+            assert f"(default:{option.default_text()}".replace(" ", "") in joined
+        if subcommand == "wait":
+            assert f"[{variable(option)}]" in text
 
 
 @pytest.mark.parametrize(
@@ -139,7 +193,7 @@ def test_the_gate_names_the_typed_command(command: list[str], name: str, argumen
 
 def test_own_options_come_first(capsys: Capture) -> None:
     """The shared ones follow under their headings."""
-    own, migrations, login, _, tls = page("postgres", capsys).split("\n\n")[2:-1]
+    own, migrations, login, _, tls = page("postgres", capsys).split("\n\n")[3:-1]
     assert own.startswith("options of postgresql://\n  #role=")
     assert "#migration=" in migrations
     assert "#password-env=" in login

@@ -6,11 +6,16 @@ from collections.abc import Iterable
 from textwrap import fill
 from typing import NamedTuple
 
+from service_precheck.catalogue.lookup import scheme_over_tls
+from service_precheck.catalogue.tested import TESTED_SERVERS
+from service_precheck.connections.kinds import ALIASES
 from service_precheck.core import remedies
+from service_precheck.targets import schemes
+from service_precheck.targets.groups import AUTO
 from service_precheck.targets.option import AnyOption
 from service_precheck.targets.options.security import TLS_OPTIONS
 from service_precheck.targets.target import Scheme
-from service_precheck.targets.values import FLAG
+from service_precheck.targets.values import FLAG, write_duration
 
 COLUMNS = 80
 # The meanings of options start after this many columns.
@@ -52,11 +57,12 @@ def about_option(uses: Iterable[Use]) -> str:
 
 
 def about_scheme(scheme: Scheme) -> str:
-    """Return the page about a scheme. Only the example may be wider than `COLUMNS`."""
+    """Return the page about a scheme. The example stays on one line, for copying."""
     facts = f"Ready proves that {scheme.proves}. It does not prove {scheme.not_proves}."
-    if scheme.port:
-        facts += f" The default port is {scheme.port}."
     parts = [f"example:\n  precheck {shlex.quote(scheme.example)}", _wrapped(facts)]
+    if scheme.name != AUTO:
+        details = (_row(f"  {label}", text) for label, text in _details(scheme).items() if text)
+        parts.append("\n".join(("details", *details)))
     own = f"options of {scheme.name}://" if scheme.common else "options"
     rows: dict[str, list[str]] = {heading: [] for heading in (own, *SHARED)}
     for option in scheme.options:
@@ -67,6 +73,31 @@ def about_scheme(scheme: Scheme) -> str:
     return "\n\n".join(parts) + "\n"
 
 
+def _details(scheme: Scheme) -> dict[str, str]:
+    """Return the facts about a scheme by their labels. A fact that does not apply is empty."""
+    aliases = (f"{alias}://" for alias, name in ALIASES.items() if name == scheme.name)
+    over_tls = scheme_over_tls(scheme.name) if scheme.name in schemes.BUILT_IN else scheme.name
+    return {
+        "aliases": ", ".join(aliases),
+        "default port": str(scheme.port or ""),
+        "with TLS": _variant(over_tls) if over_tls != scheme.name else "",
+        "without TLS": _variant(scheme.plain) if scheme.plain else "",
+        "attempt timeout": write_duration(scheme.attempt_timeout),
+        "authentication": ", ".join(scheme.logins),
+        "cost per attempt": scheme.cost,
+        "specific causes": ", ".join(sorted(scheme.causes)),
+        "tested with": ", ".join(TESTED_SERVERS.get(scheme.plain or scheme.name, ())),
+    }
+
+
+def _variant(name: str) -> str:
+    """Return the name and the default port of the same scheme with or without TLS."""
+    variant = schemes.built_in(name)
+    if variant and variant.port:
+        return f"{name}://, default port {variant.port}"
+    return f"{name}://"
+
+
 def _heading(option: AnyOption) -> str | None:
     # In some schemes, `#key=` is not about TLS.
     if option in TLS_OPTIONS:
@@ -75,14 +106,13 @@ def _heading(option: AnyOption) -> str | None:
 
 
 def _option_row(option: AnyOption, prefix: str) -> str:
-    usage, meaning = f"  {prefix}{option.name}", option.meaning
+    usage = f"  {prefix}{option.name}"
     if option.kind is not FLAG:
         usage += f"={option.kind.shape}"
-        if default := option.default_text():
-            meaning += f" (default: {default})"
-    if option.many:
-        meaning += " (repeatable)"
-    return _row(usage, meaning)
+    remarks = option.remarks()
+    if not option.allowed_in_annotation:
+        remarks.append("not in an annotation")
+    return _row(usage, f"{option.meaning} ({'; '.join(remarks)})" if remarks else option.meaning)
 
 
 def _row(usage: str, meaning: str) -> str:

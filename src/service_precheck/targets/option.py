@@ -141,6 +141,12 @@ class Option(Immutable, Generic[T_co]):  # noqa: UP046 mypy would not infer cova
             return ", ".join(map(self.kind.write, self.default))
         return self.kind.write(self.default)
 
+    def remarks(self) -> list[str]:
+        """Return the facts that the help adds to the meaning. They omit that a flag is off."""
+        default = "" if self.default is False else self.default_text()
+        remarks = [f"default: {default}"] if default else []
+        return [*remarks, "repeatable"] if self.many else remarks
+
     def is_secret(self, value: object) -> bool:
         """Return True if a value is a secret, or may contain one."""
         if self.secret:
