@@ -3,7 +3,7 @@
 Discovery starts only here: for a whole `env(NAME)` in `parse_all`, and for `auto` in `expanded`.
 
 This does not use the network. It reads no files, except those that options name, and the pod's own
-namespace for `kube://pod#all`.
+namespace for `kube://pod#all`. The advice for an invalid target depends on whether it is a file.
 """
 
 import re
@@ -78,10 +78,7 @@ def parse_all(
             if probed:
                 members[-1] = with_files(members[-1])
         except UsageError as error:
-            from service_precheck.targets.quoting import for_display  # noqa: PLC0415 only for errors
-
-            shown = text if len(text) <= MAX_TARGET_LENGTH else ""
-            errors += (for_display(found, shown, place) for found in error.errors[:MAX_ERRORS])
+            errors += _for_display(error, text, place, reads_files=reads_files)
             # The next texts may be the rest of an unclosed group, or even of a password in it.
             if len(errors) >= MAX_ERRORS or errors[-1].kind is ErrorKind.UNCLOSED_GROUP:
                 break
@@ -92,6 +89,18 @@ def parse_all(
     if errors:
         raise UsageError(*errors)
     return Group(GroupKind.ALL, len(members), _with_distinct_names(members), files=files)
+
+
+def _for_display(
+    error: UsageError, text: str, place: str, *, reads_files: bool
+) -> Iterator[InvalidInput]:
+    """Yield the errors in one text, without secrets. Only errors need these modules."""
+    from service_precheck.targets.advice.local_files import with_local_path  # noqa: PLC0415
+    from service_precheck.targets.quoting import for_display  # noqa: PLC0415
+
+    shown = text if len(text) <= MAX_TARGET_LENGTH else ""
+    for found in error.errors[:MAX_ERRORS]:
+        yield for_display(with_local_path(found) if reads_files else found, shown, place)
 
 
 def names_files(text: str) -> bool:
