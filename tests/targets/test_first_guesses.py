@@ -36,6 +36,7 @@ EXPLAINED = r"""
 file:/tmp/install-finished              file:///tmp/install-finished
 /tmp/install-finished                   file:///tmp/install-finished
 ../done                                 file:///ABSOLUTE/PATH
+socket:/run/app                         unix:///run/app
 /var/run/docker.sock                    unix:///var/run/docker.sock
 localhost:8080/health                   http://localhost:8080/health
 db/x#status=204                         http://db/x with the same options

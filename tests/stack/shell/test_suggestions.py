@@ -30,6 +30,15 @@ from tests.protocols.kube.documented import TRANSLATIONS
         ("cqlsh db 9042", "cassandra://db:9042"),
         ("etcdctl --endpoints http://db:2379 endpoint health", "etcd://db:2379"),
         ("grpc_health_probe -addr=api:50051", "grpc://api:50051"),
+        ("wait-on tcp:3000", "localhost:3000"),
+        ("npx wait-on tcp:db:5432 tcp:$PORT", "db:5432 localhost:env(PORT)"),
+        ("wait-on http-get://api/up https://web", "http://api/up https://web"),
+        ("wait-on socket:/run/a file:/done /built", "unix:///run/a file:///done file:///built"),
+        ("wait-on -r tcp:3000", "not(localhost:3000)"),
+        ("wait-port 3000", "localhost:3000"),
+        ("wait-port :3000", "localhost:3000"),
+        ("nc -z tcp 80", "tcp://tcp:80"),
+        ("nslookup demo", "dns://demo"),
     ],
 )
 def test_targets(command: str, targets: str) -> None:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from itertools import dropwhile
 from posixpath import basename
 
+from service_precheck.arguments import MISSING_SUBCOMMANDS, SUBCOMMANDS
 from service_precheck.catalogue.rows import MIN_QUORUM_SIZE
 from service_precheck.connections.kinds import canonical
 from service_precheck.core.errors import InvalidInput, UsageError, suggestion
@@ -215,7 +216,7 @@ class _Advice:
             tls = "#tls" if address.scheme == "https" else ""
             return f"etcd://{server}{tls}"
         if wait.scheme in ("", "dns", "tcp"):
-            return server
+            return _unambiguous(server)
         return f"{wait.scheme}://{server}{path}"
 
     def _path(self, address: Address, wait: Wait) -> str:
@@ -254,6 +255,14 @@ class _Advice:
         query = arguments.last(Role.QUERY).lower().rstrip("; ")
         if query not in ("", "select 1", r"\q"):
             self.left_out.append("the query")
+
+
+def _unambiguous(server: str) -> str:
+    """Return a bare address, with a scheme if the gate would take it for something else."""
+    if server in SUBCOMMANDS or server in MISSING_SUBCOMMANDS:
+        return f"dns://{server}"
+    # In wait-on's syntax, `tcp:80` is a port of localhost.
+    return f"tcp://{server}" if server.startswith("tcp:") else server
 
 
 def _status_options(arguments: ToolArguments) -> str:

@@ -13,6 +13,8 @@ class Role(Enum):
     # A host, `HOST:PORT`, a URL, or several of them with commas.
     ADDRESS = auto()
     PORT = auto()
+    # An operand of wait-on, such as `tcp:3000`, `http-get://api/health` or a path.
+    WAIT_ON_RESOURCE = auto()
     # The name of a database, or a connection string.
     DATABASE = auto()
     PASSWORD = auto()
@@ -52,6 +54,7 @@ class Tool:
     repeats: True if the last operand may occur several times.
     retries: True if the tool retries on its own.
     is_local: True if the host is localhost by default.
+    takes_lone_port: True if an address may be `PORT` or `:PORT`, for localhost.
     """
 
     scheme: str
@@ -64,6 +67,7 @@ class Tool:
     repeats: bool = False
     retries: bool = False
     is_local: bool = False
+    takes_lone_port: bool = False
 
 
 _ADDRESS = (Role.ADDRESS,)
@@ -223,7 +227,15 @@ TOOLS = {
         retries=True,
     ),
     "wait-for-port": Tool("tcp", (Role.PORT,), _SERVER, retries=True, is_local=True),
-    "wait-on|wait-port": Tool("tcp", _ADDRESS, repeats=True, retries=True),
+    "wait-on": Tool(
+        "tcp",
+        (Role.WAIT_ON_RESOURCE,),
+        {"-i --interval": Role.IGNORED},
+        {"-r --reverse": Role.INVERTS, "-l --log -v --verbose": Role.IGNORED},
+        repeats=True,
+        retries=True,
+    ),
+    "wait-port": Tool("tcp", _ADDRESS, repeats=True, retries=True, takes_lone_port=True),
     # wait-for-it and its many relatives
     r"wait(?:[-_]|for)[\w.-]*|wait\.sh": Tool(
         "tcp",

@@ -94,6 +94,8 @@ class ToolArguments:
 
     def _read_operand(self, word: str) -> None:
         role = self._operands[0] if self._operands else Role.LEFT_OUT
+        if role is Role.ADDRESS and self.tool.takes_lone_port and re.fullmatch(r":?\d+", word):
+            word = f"localhost:{word.removeprefix(':')}"
         if self._operands and not self.tool.repeats:
             self._operands.popleft()
         elif role is Role.ADDRESS and role in self and ":" not in word:
@@ -219,8 +221,16 @@ def _tool_waits(tool: Tool, command: Command) -> list[Wait]:
         is_inverted = not is_inverted
     retries_itself = tool.retries or arguments.kubectl_verb in ("wait", "rollout")
     is_retried = command.context.is_retried or retries_itself
-    subjects = _resources(arguments) if tool.scheme == "kube" else _addresses(arguments, command)
+    subjects = _subjects(arguments, command)
     return [Wait(subject, is_certain, is_inverted, is_retried, arguments) for subject in subjects]
+
+
+def _subjects(arguments: ToolArguments, command: Command) -> Iterator[Address | Resource | File]:
+    if arguments.tool.scheme == "kube":
+        return _resources(arguments)
+    if Role.WAIT_ON_RESOURCE in arguments:
+        return _wait_on_resources(arguments)
+    return _addresses(arguments, command)
 
 
 def _is_certain(command: Command, arguments: ToolArguments) -> bool:
@@ -313,6 +323,27 @@ def _addresses(arguments: ToolArguments, command: Command) -> Iterator[Address]:
             yield address
         else:
             yield replace(address, port=port)
+
+
+def _wait_on_resources(arguments: ToolArguments) -> Iterator[Address | File]:
+    """Yield the operands of wait-on. A word without a prefix or a port is a file."""
+    for text in arguments.values[Role.WAIT_ON_RESOURCE]:
+        prefix, _, rest = text.partition(":")
+        if prefix in ("file", "socket"):
+            yield File(rest.removeprefix("//"), "-S" if prefix == "socket" else "-e")
+        elif ":" not in text and not re.fullmatch(_VARIABLE, text):
+            yield File(text, "-e")
+        elif address := parse_address(_wait_on_address(text)):
+            yield address
+        else:
+            arguments.left_out.append("an address")
+
+
+def _wait_on_address(text: str) -> str:
+    """Return the URL or `HOST:PORT` for `tcp:[HOST:]PORT`, `http-get://` or any other address."""
+    if found := re.fullmatch(r"tcp:(?!//)(.*)", text):
+        return found[1] if ":" in found[1] else f"localhost:{found[1]}"
+    return re.sub(r"^(https?)-get:", r"\1:", text)
 
 
 def _given_servers(arguments: ToolArguments) -> tuple[list[str], str]:

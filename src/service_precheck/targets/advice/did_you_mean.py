@@ -177,6 +177,9 @@ def _without_scheme(address: str) -> InvalidInput | None:
         return InvalidInput(
             "HOST:PORT cannot contain a slash", "write HOST:PORT", corrected=corrected
         )
+    if address.startswith("socket:/"):
+        corrected = f"unix:///{address.removeprefix('socket:').lstrip('/')}"
+        return InvalidInput("this is wait-on's syntax", "write unix:///PATH", corrected=corrected)
     # In `kafka:9092/x`, kafka is a host.
     found = re.fullmatch(r"(\w+)(?::/?|//)(\D.*)", address)
     if found and (scheme := schemes.built_in(found[1].lower())):
