@@ -80,7 +80,10 @@ def test_log_has_a_line_for_each_change(enter: Enter) -> None:
     assert log(monitor) == [
         f"watching 2 targets; see http://localhost:{port}/",
         f"down: api: GET / returned 401 Unauthorized [auth-required] {{host={web.address}}}",
-        "  hint: log in with #user= and #password-file= (Basic), or with #token-file= (Bearer)",
+        (
+            "  hint: log in with #user= and #password-file= (Basic), or with #token-file= "
+            "(Bearer); if the healthy endpoint returns this status, add #status=401"
+        ),
         "up: api: GET / returned 200",
     ]
     assert monitor.stdout == ""

@@ -298,6 +298,34 @@ def test_fault_17_login(enter: Enter, ask: Ask, tmp_path: Path) -> None:
     assert ask(f"{nginx.url}/no#status=403").ready
 
 
+@pytest.mark.parametrize("status", [400, 401, 403, 405])
+def test_an_endpoint_that_always_rejects(status: int, web: ScriptedHTTP, ask: Ask) -> None:
+    """The hint ends with the option that accepts the status."""
+    web.on("/", respond(status), cycle=True)
+    option = ask(f"{web.url}/").hint.split()[-1]
+    assert option == f"#status={status}"
+    assert ask(f"{web.url}/{option}").ready
+
+
+@pytest.mark.parametrize(
+    ("status", "target"),
+    [
+        (500, "http://{}/ping"),
+        (401, "http://app:secret@{}/ping"),
+        (403, "http://app:secret@{}/ping"),
+        (401, "influxdb://{}"),
+    ],
+)
+def test_no_advice_to_accept_a_failure(
+    status: int, target: str, web: ScriptedHTTP, ask: Ask
+) -> None:
+    """`#status=` would hide a broken server or wrong credentials, and other schemes lack it."""
+    web.on("/ping", respond(status), cycle=True)
+    verdict = ask(target.format(web.url.removeprefix("http://")))
+    assert str(status) in verdict.seen
+    assert "#status" not in verdict.hint
+
+
 def test_first_line_of_an_error_response(web: ScriptedHTTP, ask: Ask) -> None:
     """If an error response is plain text, the verdict shows its first line.
 

@@ -66,6 +66,7 @@ def _get(target: Target, attempt: Attempt, path: str, expected: Given, query: st
     http_target = _endpoint(target, path, expected, query=query)
     spec = options.Spec(http_target)
     spec.tls_hint, spec.plaintext_hint = "add #tls", "remove #tls and the other TLS options"
+    spec.has_status_option = False
     with amending(Cause.REDIRECT, hint=_REDIRECT):
         return http.check_endpoint(http_target, spec, attempt)
 

@@ -193,6 +193,8 @@ class Spec:
     # The hints if the port requires TLS, and if it does not speak TLS.
     tls_hint = "use https://"
     plaintext_hint = "use http://"
+    # False if another scheme uses this probe, and has no `#status=`.
+    has_status_option = True
 
     def __init__(self, target: Target) -> None:
         assert target.port is not None

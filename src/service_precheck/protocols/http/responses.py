@@ -48,9 +48,10 @@ def explain_status(
         scheme = printable(response.header("www-authenticate").partition(" ")[0], 40)
         required = f": the server requires authentication ({scheme})" if scheme else ""
         hint = "log in with #user= and #password-file= (Basic), or with #token-file= (Bearer)"
-        return blocked(cause, f"{seen}{required}", hint)
+        return blocked(cause, f"{seen}{required}", _or_expect(response, spec, hint))
     if cause == Cause.FORBIDDEN:
-        return blocked(cause, seen)
+        # With credentials, this status shows a missing permission.
+        return blocked(cause, seen, "" if logged_in else _or_expect(response, spec))
     seen = f"{seen}, expected {spec.expected_statuses()}"
     if response.status in (404, 410):
         return blocked(Cause.MISSING_OBJECT, seen, "check the path")
@@ -59,7 +60,17 @@ def explain_status(
         return response.blocked(cause, seen, hint if cause == Cause.NOT_READY else "")
     if response.status in (502, 504):
         return blocked(Cause.NOT_READY, seen, "a proxy replied; check the service behind it")
-    return blocked(Cause.UNEXPECTED_STATUS, seen)
+    rejects_request = 400 <= response.status < 500
+    hint = _or_expect(response, spec) if rejects_request else ""
+    return blocked(Cause.UNEXPECTED_STATUS, seen, hint)
+
+
+def _or_expect(response: Response, spec: Spec, hint: str = "") -> str:
+    """Return the hint, followed by the option that accepts the status of this response."""
+    if not spec.has_status_option:
+        return hint
+    option = f"if the healthy endpoint returns this status, add #status={response.status}"
+    return f"{hint}; {option}" if hint else option
 
 
 def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[str]:

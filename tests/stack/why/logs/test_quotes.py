@@ -117,7 +117,10 @@ def test_secrets_are_masked(line: str) -> None:
         "Unexpected token < in JSON",
         "add #password-file=PATH, and #user=NAME if the server has users (ACL)",
         "to check both, add #user=NAME#password-env=VARIABLE",
-        "log in with #user= and #password-file= (Basic), or with #token-file= (Bearer)",
+        (
+            "log in with #user= and #password-file= (Basic), or with #token-file= (Bearer); "
+            "if the healthy endpoint returns this status, add #status=401"
+        ),
         "log in with #user=ACCESS_KEY and #password-env= or #password-file=",
         "add #cert=PATH and #key=PATH (#cert-key=PATH if the scheme uses #key= for something else)",
         "cannot pull registry.example/app:1@sha256:0123",
