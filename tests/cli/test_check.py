@@ -231,3 +231,17 @@ def test_a_narrow_terminal(target: str) -> None:
     shown = run("check", target, command=CLI, tty=(60, 24)).stdout
     assert max(map(len, shown.splitlines())) <= 60
     assert shown.split() == run("check", target, command=CLI).stdout.split()
+
+
+@pytest.mark.slow
+def test_notes_on_a_terminal(tmp_path: Path) -> None:
+    """Notes wrap like errors. In a log, each stays on one line."""
+    (tmp_path / ".env").write_text("DB_HOST=127.0.0.1\nDB_PORT=1\nLONG_SETTING=${MISSING}\n")
+    arguments = ("check", "--env-file", str(tmp_path / ".env"), "postgres://127.0.0.1:1?colour=red")
+    piped = run(*arguments, command=CLI)
+    notes = piped.stderr.splitlines()
+    assert len(notes) == 2
+    assert all(": note: " in line and len(line) > 80 for line in notes)
+    shown = run(*arguments, command=CLI, tty=(80, 24)).stdout
+    assert max(map(len, shown.splitlines())) <= 80
+    assert shown.split() == (piped.stderr + piped.stdout).split()

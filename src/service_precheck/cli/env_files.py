@@ -11,7 +11,7 @@ from service_precheck.system.environment import command_name
 from service_precheck.targets.input_files import MAX_SETTINGS_BYTES, read_input
 from service_precheck.targets.masking import mask
 
-from .printing import print_error
+from .printing import print_error, wrapped_for_terminal
 
 OPTION = "--env-file"
 
@@ -37,7 +37,7 @@ def load(
         if isinstance(value, Incomplete) and name not in environment:
             # The name of the missing variable may be a part of a password.
             note = f"{name} {INCOMPLETE}, so the reference stays in its value"
-            print_error(f"{command_name()}: note: {note}\n")
+            print_error(wrapped_for_terminal(f"{command_name()}: note: {note}\n"))
         # The command gets UTF-8, even if the locale has another encoding.
         os.environ.setdefault(os.fsdecode(name.encode()), os.fsdecode(value.encode()))
     return result

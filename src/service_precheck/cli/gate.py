@@ -249,7 +249,11 @@ def _check_first_word(
     if runtime is not Runtime.POD or parsed.errors:
         raise UsageError(error)
     note = f"{error.problem}, but the gate treats it as a host name here"
-    output.write(output.STDERR, f"{command_name()}: note: {note}; {error.correction}\n")
+    _write_note(f"{note}; {error.correction}")
+
+
+def _write_note(note: str) -> None:
+    output.write(output.STDERR, wrapped_for_terminal(f"{command_name()}: note: {note}\n"))
 
 
 def _missing_dashes(target: Target, arguments: list[str], request: Request) -> str:
@@ -274,4 +278,4 @@ def _note_misspelled_variables(environment: Mapping[str, str]) -> None:
         if similar := closest(name.removeprefix(VARIABLE_PREFIX), suffixes, 0.75):
             note = f"the gate ignores the variable {escaped(name)}"
             advice = f"did you mean {VARIABLE_PREFIX}{similar}?"
-            output.write(output.STDERR, f"{command_name()}: note: {note}; {advice}\n")
+            _write_note(f"{note}; {advice}")

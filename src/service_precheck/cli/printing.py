@@ -71,10 +71,10 @@ def print_error(text: str) -> None:
 
 
 def wrapped_for_terminal(text: str) -> str:
-    """Break long lines if standard error is a terminal. A log keeps one line for each error."""
+    """Break long lines if standard error is a terminal. A log keeps one line for each message."""
     if not os.isatty(STDERR):
         return text
-    import textwrap  # noqa: PLC0415 only errors need it
+    import textwrap  # noqa: PLC0415 only errors and notes need it
 
     wrapper = textwrap.TextWrapper(
         HELP_COLUMNS, subsequent_indent="    ", break_long_words=False, break_on_hyphens=False

@@ -20,7 +20,7 @@ from service_precheck.system.environment import command_name
 from service_precheck.targets.groups import AUTO, Group, leaves, settings_used
 from service_precheck.targets.option import AnyOption
 
-from .printing import print_error
+from .printing import print_error, wrapped_for_terminal
 from .sources import Request, read_request
 
 
@@ -104,7 +104,7 @@ class Syntax(NamedTuple):
 
     def _print_notes(self, notes: Iterable[tuple[str, str]]) -> None:
         for name, note in notes:
-            print_error(f"{self.program}: note: {name}: {escaped(note)}\n")
+            print_error(wrapped_for_terminal(f"{self.program}: note: {name}: {escaped(note)}\n"))
 
     def _parse(self, arguments: list[str], environment: Mapping[str, str]) -> Arguments:
         shared = {name: environment.get(name, "") for name in map(variable, (FROM, ENV_FILE))}
