@@ -1,36 +1,42 @@
-"""`Monitor`, the interface for Python applications. It checks the arguments for a `Runner`."""
+"""`Monitor`, the interface for Python applications.
+
+Each method that starts the monitor takes the same steps. It checks its arguments (`arguments`). It
+asks whether this process may start now (`lifecycle`, which explains the states of a process and
+what a fork does to them). If so, it starts the worker (`runner`).
+"""
 
 # Otherwise, `inspect.signature` would fail at the names that only the type checker imports.
 from __future__ import annotations
 
-import logging
-import os
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
-from pathlib import Path
-from typing import TYPE_CHECKING, Any, overload
+from typing import TYPE_CHECKING, overload
 
-from service_precheck.core.errors import Masked, UsageError, closest, invalid
 from service_precheck.engine.state import ExitStatus, GateSettings, Outcome, State
-from service_precheck.library import log_notes, look, parsed, require_positive, wait_for
-from service_precheck.net.addresses import is_address
-from service_precheck.reading import TARGETS_VARIABLE, expanded, lines, parse_all
-from service_precheck.system import clock, prefork
+from service_precheck.library import look, require_positive, wait_for
+from service_precheck.system import clock
 from service_precheck.system.environment import CAN_RUN_MONITOR
 from service_precheck.targets.common_options import DESCRIPTION, ON_LOST, OPTIONAL, RUNBOOK, URGENCY
-from service_precheck.targets.groups import Group, leaves
-from service_precheck.targets.masking import mask
+from service_precheck.targets.groups import Group
 from service_precheck.targets.option import Option
 from service_precheck.targets.target import Target
-from service_precheck.targets.values import PORT, ValueKind
 
+from .arguments import (
+    argument_error,
+    parse_site,
+    parse_targets,
+    require_listener,
+    require_name,
+    require_value,
+)
 from .calls import REQUESTS, CallLimits, require_number
 from .changes import Event, Listener, log_change, state_of, warn
-from .checks import LOOP_ADVICE, Checks, is_async
+from .checks import LOOP_ADVICE, Checks
 from .health import Health
+from .lifecycle import Lifecycle, Phase
 from .requests import RequestRecorder
 from .runner import Runner
-from .settings import DEFAULT_LIMITS, REQUESTS_KEY, MonitorSettings, Site
+from .settings import DEFAULT_LIMITS, REQUESTS_KEY, MonitorSettings
 from .tracking import Ignored, Recorder, Tracker, require_ignored
 from .worker import Worker, wait_until
 from .wrap import App, FlaskApp, StarletteApp, wrapped
@@ -73,23 +79,16 @@ class Monitor:
                 raise TypeError('limits must be CallLimits(...), or {"NAME": CallLimits(...)}')
         self._settings = MonitorSettings(self._read_targets(targets), every, limits=limits)
         self._runner = Runner(self._settings, log_change)
+        self._lifecycle = Lifecycle(self._runner)
         self._requests = RequestRecorder(self._settings.limits_of(REQUESTS))
         self._requests.on_first_call = partial(self._join, self._requests)
         self._runner.recorders[REQUESTS] = self._requests
         self._checks = Checks()
         self._has_wrapped = False
-        self._has_warned = False
-        # The worker at the last call of `serve`, with the arguments, and at that of `wait`.
-        self._served: tuple[Worker | None, int, str, str] | None = None
-        self._waited: Worker | None = None
-        # The calls that a server's workers repeat after the fork.
-        self._postponed: list[Callable[[], object]] = []
-        # The process that has last asked for a start.
-        self._asked_in: int | None = None
 
     def _read_targets(self, targets: tuple[str, ...], /) -> Group:
         """Return the parsed targets. The monitor for Django takes them from the settings."""
-        return _parse_targets(targets)
+        return parse_targets(targets)
 
     def __getitem__(self, name: str) -> bool | None:
         """Return True if the application can use a dependency, False if not, None if unknown.
@@ -105,7 +104,7 @@ class Monitor:
             return False
         if results:
             return None if None in results else True
-        _require_name(name, self._settings.names())
+        require_name(name, self._settings.names())
         return None if CAN_RUN_MONITOR else True
 
     def __contains__(self, name: object) -> bool:
@@ -134,10 +133,10 @@ class Monitor:
 
     def _read(self) -> Health:
         health = self.health()
-        has_started = self._runner.worker is not None or bool(self._postponed)
-        if not (health.dependencies or has_started or self._has_warned):
-            self._has_warned = True
-            warn("the monitor has no results; call start(), serve() or wait() in this process")
+        if not health.dependencies and not self._lifecycle.phase.expects_results:
+            self._lifecycle.warn_once(
+                "the monitor has no results; call start(), serve() or wait() in this process"
+            )
         return health
 
     def collect(self) -> Iterator[Metric]:
@@ -171,7 +170,7 @@ class Monitor:
         """Return the recorder of a dependency's calls, for our integrations. Raises KeyError."""
         recorders = self._runner.recorders
         if name not in recorders:
-            _require_name(name, self._tracked_names())
+            require_name(name, self._tracked_names())
             recorder = Recorder(name, self._settings.limits_of(name), self._requests.watchdog)
             recorder.on_first_call = partial(self._join, recorder)
             recorders.setdefault(name, recorder)
@@ -196,7 +195,7 @@ class Monitor:
         Each listener has its own thread and queue, so one that fails or hangs harms nothing. Only
         the process that probes a dependency calls its listeners, so register them in all workers.
         """
-        _require_listener(function)
+        require_listener(function)
         self._runner.listeners.append(Listener(lambda dependency: function(Event.of(dependency))))
         return function
 
@@ -246,19 +245,21 @@ class Monitor:
         self, function: Function, name: str, optional: bool, options: dict[Option[str], str]
     ) -> Function:
         if not callable(function):
-            raise _error("check", "the argument is not a function", "write check(name=...)")
+            raise argument_error("check", "the argument is not a function", "write check(name=...)")
         name = name or function.__name__
         given = f"check {name}"
         if self._runner.worker is not None:
             advice = "declare all checks before you call `serve` or `wrap`"
-            raise _error(given, "the monitor is already running", advice)
+            raise argument_error(given, "the monitor is already running", advice)
         if name in self:
-            raise _error(given, "another dependency has the same name", "write check(name=...)")
+            raise argument_error(
+                given, "another dependency has the same name", "write check(name=...)"
+            )
         for option, text in options.items():
-            _require(option.kind, given, text)
+            require_value(option.kind, given, text)
         if optional and options[ON_LOST] == "leave":
             message = "optional=True and on_lost='leave' contradict each other"
-            raise _error(given, message, "remove one of them")
+            raise argument_error(given, message, "remove one of them")
         values = ((option.name, text) for option, text in options.items())
         self._checks.add(function, name, ((OPTIONAL.name, optional), *values))
         self._settings.checks = self._checks.root()
@@ -270,7 +271,7 @@ class Monitor:
         Asynchronous checks run in the caller's event loop. Without one, this raises UsageError.
         """
         self._require_loop()
-        if not self._postpone(self.start):
+        if self._lifecycle.request_start(self.start):
             self._runner.start()
 
     def serve(self, port: int, *, host: str = "", app: str = "") -> None:
@@ -285,22 +286,22 @@ class Monitor:
         reload, that may be an old worker. Other problems with the port raise OSError.
         """
         self._require_loop()
-        worker = self._runner.worker
-        if self._served == (worker, port, host, app):
+        served = self._lifecycle.history().served
+        if served == (port, host, app):
             return
-        if self._served is not None and self._served[0] is worker:
+        if served is not None:
             message = f"the monitor already serves {self._settings.site}"
-            raise _error(f"port={port}", message, "call `serve` only once")
+            raise argument_error(f"port={port}", message, "call `serve` only once")
         # A forked child still has the site of its parent.
         self._settings.site = None
-        site = _parse_site(port, host, app, self._settings.names())
-        if self._postpone(partial(self.serve, port, host=host, app=app)):
+        site = parse_site(port, host, app, self._settings.names())
+        if not self._lifecycle.request_start(partial(self.serve, port, host=host, app=app)):
             # `wait` needs to know the application's address.
             self._settings.site = site
             return
         if not self._runner.serve(site):
             warn(f"another program uses {site}; the monitor will listen there once it is free")
-        self._served = self._runner.worker, port, host, app
+        self._lifecycle.history().served = port, host, app
 
     @overload
     def wrap[FrameworkApp: StarletteApp | FlaskApp](
@@ -337,12 +338,14 @@ class Monitor:
             require_positive(timeout=timeout)
         self._prepare()
         takes_requests = self._has_wrapped or self._settings.app is not None
-        if self._postpone(self._start_after_wait):
+        if not self._lifecycle.request_start(self._start_after_wait):
             if takes_requests and self._runner.was_ready():
                 return look(self._settings.targets)
             return wait_for(self._settings.targets, GateSettings(timeout))
         worker = self._start_worker()
-        is_first_call, self._waited = self._waited is not worker, worker
+        history = self._lifecycle.history()
+        is_first_call = not history.has_waited
+        history.has_waited = True
         if is_first_call and takes_requests and worker.snapshot().was_ready:
             # The replica stays in service during an outage, so a new worker must answer requests.
             return _known_outcome(worker, timeout or FIRST_RESULTS_SECONDS)
@@ -353,60 +356,28 @@ class Monitor:
 
     def close(self) -> None:
         """Stop the monitor in this process, for example at the end of a test."""
-        self._postponed.clear()
-        self._asked_in = None
-        self._runner.close()
+        self._lifecycle.close()
 
     def _start_after_wait(self) -> None:
-        if not self._postpone(self._start_after_wait):
+        if self._lifecycle.request_start(self._start_after_wait):
             self._start_worker()
 
     def _start_worker(self, *, with_checks: bool = True) -> Worker:
         self._prepare()
         return self._runner.start(with_checks=with_checks and not self._checks.lacking_loop())
 
-    def _postpone(self, call: Callable[[], object]) -> bool:
-        """Return True if this process must not run the monitor now, and log the reason."""
-        if obstacle := prefork.monitor_obstacle():
-            if not self._has_warned:
-                self._has_warned = True
-                warn(f"the monitor does not run, because {obstacle}")
-            return True
-        self._asked_in = os.getpid()
-        if self._runner.worker is not None:
-            return False
-        if prefork.repeats_parent():
-            self._asked_in = os.getppid()
-            warn("this child process joins the monitor at its first request or call", logging.INFO)
-        elif prefork.call_in_workers(self._make_postponed_calls):
-            self._postponed.append(call)
-            warn("the monitor will start in the server's workers, not in its parent", logging.INFO)
-        else:
-            return False
-        return True
-
     def _join(self, recorder: Recorder) -> None:
-        """Start in a child process, if its parent has asked for a start."""
-        if self._asked_in in (None, os.getpid()):
-            return
-        if not self._postponed:
-            # A child that takes no requests may lack what the checks examine.
-            takes_requests = recorder is self._requests
-            if not takes_requests and self._runner.worker is None:
-                self._settings.site = None
-            # RQ and others fork for each job, and the child ends without its exit handlers.
-            recorder.after_early_call = self._runner.share_calls
-            self._postponed.append(partial(self._start_worker, with_checks=takes_requests))
-        self._make_postponed_calls()
+        """At a recorder's first call in a child process, start if the parent has requested it."""
+        self._lifecycle.join(partial(self._start_for, recorder))
 
-    def _make_postponed_calls(self) -> None:
-        calls, self._postponed = self._postponed, []
-        for call in calls:
-            try:
-                call()
-            except (OSError, RuntimeError, UsageError) as error:
-                # The application has no chance to handle this exception.
-                warn(f"the monitor cannot start in process {os.getpid()}: {error}")
+    def _start_for(self, recorder: Recorder) -> None:
+        """Start the parts that a child needs. Without requests, it may lack what checks examine."""
+        takes_requests = recorder is self._requests
+        if not takes_requests and self._lifecycle.phase is Phase.INVITED:
+            self._settings.site = None
+        # RQ and others fork for each job, and the child ends without its exit handlers.
+        recorder.after_early_call = self._runner.share_calls
+        self._start_worker(with_checks=takes_requests)
 
     def _prepare(self) -> None:
         """Before a start, reset the checks. Validate `limits` here, because it may name checks."""
@@ -414,7 +385,7 @@ class Monitor:
             self._checks.reset()
             if isinstance(self._settings.limits, Mapping):
                 for name in self._settings.limits:
-                    _require_name(name, [*self._tracked_names(), REQUESTS_KEY])
+                    require_name(name, [*self._tracked_names(), REQUESTS_KEY])
 
     def _require_loop(self) -> None:
         """Give the caller's event loop to the checks. Raise UsageError if they lack one."""
@@ -422,7 +393,7 @@ class Monitor:
         self._checks.find_loop()
         if names := self._checks.lacking_loop():
             message = "an async check needs an event loop, but none is running"
-            raise _error(f"check {names[0]}", message, LOOP_ADVICE)
+            raise argument_error(f"check {names[0]}", message, LOOP_ADVICE)
 
 
 def _known_outcome(worker: Worker, timeout: float) -> Outcome:
@@ -447,81 +418,3 @@ def _agrees(probes: Health, outcome: Outcome) -> bool:
     """Return True if each target that is ready in the outcome is also usable."""
     usable = {dependency.state.name for dependency in probes.dependencies if dependency.usable}
     return probes.was_ready and all(state.name in usable for state in outcome.states if state.ready)
-
-
-def _error(given: str, message: str, advice: str = "") -> UsageError:
-    """Return the error for a wrong argument. `given` must not contain a secret."""
-    return invalid(message, advice, given=Masked(given))
-
-
-def _require_name(name: object, names: list[str]) -> None:
-    """Raise KeyError unless a dependency has this name."""
-    if name not in names:
-        similar = closest(str(name), names, 0.5)
-        advice = f"did you mean {similar!r}? The" if similar else "the"
-        raise KeyError(
-            f"there is no dependency {mask(str(name))!r}; {advice} names are {', '.join(names)}"
-        )
-
-
-def _require_listener(function: object) -> None:
-    """Raise TypeError unless a thread can call this function."""
-    if not callable(function):
-        raise TypeError(f"a listener must be a function, not {type(function).__name__}")
-    if is_async(function):
-        raise TypeError(
-            "a listener must not be an async function, because it runs in a thread; "
-            "pass a plain function that calls asyncio.run or asyncio.run_coroutine_threadsafe"
-        )
-
-
-def _require(kind: ValueKind[Any], given: str, value: object) -> None:
-    """Raise UsageError if this kind does not allow the value."""
-    try:
-        kind.read(str(value))
-    except UsageError as error:
-        raise _error(given, error.errors[0].problem, error.errors[0].correction) from None
-
-
-def _parse_targets(targets: tuple[str, ...]) -> Group:
-    """Return the targets in the arguments, or else in the environment."""
-    if targets:
-        return parsed(targets, is_monitor=True)
-    text = os.environ.get(TARGETS_VARIABLE, "")
-    if not text.strip():
-        advice = f'write Monitor("auto"), or set {TARGETS_VARIABLE}'
-        raise _error("", "no target was given", advice)
-    root = parse_all(lines(text, TARGETS_VARIABLE), os.environ)
-    root = expanded(root, os.environ, is_monitor=True)
-    log_notes(root)
-    return root
-
-
-def _parse_site(port: int, host: str, app: str, taken_names: list[str]) -> Site:
-    """Check the arguments of `Monitor.serve`."""
-    if not isinstance(port, int):
-        raise TypeError(f"port must be an int, not {port!r}; write int(...)")
-    _require(PORT, f"port={port}", port)
-    if host and not is_address(host):
-        raise _error(f"host={mask(host)!r}", "is not an IP address", "write host='127.0.0.1'")
-    return Site(port, host, _parse_app(str(app), taken_names) if app else None)
-
-
-def _parse_app(app: str, taken_names: list[str]) -> Group:
-    """Return the target for the application's address, with a name of its own."""
-    # gunicorn's `--bind` also takes `:PORT` and `unix:PATH`.
-    address = f"127.0.0.1{app}" if app[0] == ":" and app[1:].isdigit() else app
-    if app.startswith("unix:") and not app.startswith("unix://"):
-        address = f"unix://{Path(app.removeprefix('unix:')).absolute()}"
-    name = "app"
-    while name in taken_names:
-        name = f"own-{name}"
-    try:
-        root = parsed((f"{address}#name={name}#on-lost=leave",))
-    except UsageError as error:
-        message = error.errors[0].problem
-    else:
-        if all(leaf.scheme.name != "dns" for leaf in leaves(root)):
-            return root
-        message = "there is no port"
-    raise _error(f"app={mask(app)!r}", message, "write app='127.0.0.1:8000'")
