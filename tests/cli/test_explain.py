@@ -319,3 +319,9 @@ def test_another_dns_server() -> None:
     """With `#server=`, a ready name proves nothing about the DNS settings of this machine."""
     proof = " ".join(fields(told("db#server=127.0.0.1").stdout)["ready proves"])
     assert proof.endswith("unless you set #server=")
+
+
+@pytest.mark.parametrize("others", [(), ("auto#login",)])
+def test_auto_without_a_login(others: tuple[str, ...]) -> None:
+    """`#login=false` appears once, and a later `auto` does not undo it."""
+    assert told("auto#login=false", *others).stdout.startswith("auto#login=false\n")

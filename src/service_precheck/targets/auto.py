@@ -91,5 +91,5 @@ def merged(nodes: Iterable[Node]) -> Target:
     given = tuple(pair for node in nodes if is_auto(node) for pair in node.given)
     if (LOGIN.name, False) in given:
         # No other list of targets may undo this.
-        given += LOGIN.given(False)
+        given = tuple(pair for pair in given if pair[0] != LOGIN.name) + LOGIN.given(False)
     return Target(SCHEME, host=AUTO, bare=True, given=given)
