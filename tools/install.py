@@ -112,6 +112,7 @@ def go() -> None:
     golang.migrate()
     golang.goose()
     golang.nats()
+    golang.compose()
     golang.containerd()
     golang.flux()
     golang.miniflux()
@@ -126,6 +127,7 @@ def docker() -> None:
     conda.install(conda.BASE)
     roots = (chroot.DOCKER, chroot.OLDER, chroot.NEWER, chroot.BUILDER)
     together(*(partial(chroot.install, root) for root in roots))
+    golang.compose()
     golang.miniflux()
 
 

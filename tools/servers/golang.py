@@ -22,6 +22,8 @@ COREDNS_PLUGINS = (
 # Debian 12 has containerd 1.6, but image volumes need 2.1.
 CONTAINERD = "v2.2.3"
 CONTAINERD_PROGRAMS = ("containerd", "containerd-shim-runc-v2", "ctr")
+# conda-forge has only Compose 5.5, but hooks behave differently since 5.6.
+COMPOSE = "v5.8.1"
 ETCD = "v3.6.6"
 GOOSE = "v3.30.2"
 MIGRATE = "v4.20.1"
@@ -67,6 +69,11 @@ def containerd() -> None:
     """Build containerd, its shim for runc, and its client."""
     for name in CONTAINERD_PROGRAMS:
         _build(name, CONTAINERD, "up to two minutes", _containerd)
+
+
+def compose() -> None:
+    """Build Docker Compose, under the name `new-docker-compose`."""
+    _build("new-docker-compose", COMPOSE, "a few minutes", _compose)
 
 
 def etcd() -> None:
@@ -135,6 +142,14 @@ def _coredns(go: str, work: Path, name: str) -> None:
 def _containerd(go: str, work: Path, name: str) -> None:
     package = f"github.com/containerd/containerd/v2/cmd/{name}@{CONTAINERD}"
     _run(go, work, "install", "-tags=no_btrfs,no_devmapper,no_zfs", package)
+
+
+def _compose(go: str, work: Path, name: str) -> None:
+    module = "github.com/docker/compose/v5"
+    # `go install` refuses this module because of its `exclude` lines.
+    Path(work, "go.mod").write_text(f"module wanted\n\ngo 1.27\n\nrequire {module} {COMPOSE}\n")
+    flags = f"-ldflags=-s -w -X {module}/internal.Version={COMPOSE}"
+    _run(go, work, "build", UNOPTIMISED, flags, "-o", name, f"{module}/cmd")
 
 
 def _migrate(go: str, work: Path, _: str) -> None:
