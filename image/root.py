@@ -66,9 +66,14 @@ OMITTED_MODULES = (
 )
 # Only the image `full` has SQLite and East Asian encodings, for databases.
 FULL_MODULES = ("sqlite3", "_sqlite3", "_codecs_*", "_multibytecodec")
-# Files of wheels that are not in the image: scripts, and botocore's descriptions of all AWS
-# services that provide no credentials (17 MB).
-OMITTED_FILES = re.compile(r"[^/]+\.data/scripts/|botocore/data/(?!(signin|sso|sso-oidc|sts)/).+/")
+# Patterns for the files of wheels that are not in the image.
+OMITTED_FILES = (
+    r"[^/]+\.data/scripts/",
+    # the descriptions of all AWS services that provide no credentials (17 MB)
+    r"botocore/data/(?!(signin|sso|sso-oidc|sts)/).+/",
+    # These generate bindings for C. cryptography's bindings need only `_cffi_backend` to run.
+    r"(cffi|pycparser)/",
+)
 # None of our ELF headers may name these libraries, but another image's copies would not fit our
 # libc. It loads the first when a thread ends. An older library in LD_PRELOAD needs the others.
 IMPLICIT_LIBRARIES = ("libgcc_s.so.1", "libdl.so.2", "libpthread.so.0", "librt.so.1")
@@ -147,7 +152,9 @@ class Layers:
     def _added(self, files: Layer) -> Layer:
         """Return a layer with those files that the default image lacks."""
         paths = files.keys() - self._debian.keys() - self._libraries.keys()
-        return _compile({path: files[path] for path in sorted(paths)}, self._toolchain)
+        added = {path: files[path] for path in sorted(paths)}
+        # Parts of SQLAlchemy parse their own docstrings when a dialect imports them.
+        return _compile(added, self._toolchain, keep_docstrings=True)
 
 
 def _interpreter(archive: Archive, toolchain: Toolchain) -> Layer:
@@ -190,7 +197,7 @@ def _unpack(packages: Iterable[wheels.Wheel]) -> Layer:
         f"{SITE_PACKAGES}/{path}": File(data)
         for wheel in packages
         for path, data in wheel.files().items()
-        if not OMITTED_FILES.match(path)
+        if not any(re.match(pattern, path) for pattern in OMITTED_FILES)
     }
 
 
@@ -211,11 +218,11 @@ def _scripts(wheel: wheels.Wheel) -> Layer:
     return layer
 
 
-def _compile(layer: Layer, toolchain: Toolchain) -> Layer:
+def _compile(layer: Layer, toolchain: Toolchain, *, keep_docstrings: bool = False) -> Layer:
     """Return the layer with bytecode instead of each Python source."""
     sources = {path: file.data for path, file in layer.items() if path.endswith(".py")}
     compiled = {path: file for path, file in layer.items() if path not in sources}
-    for path, bytecode in toolchain.compile(sources).items():
+    for path, bytecode in toolchain.compile(sources, keep_docstrings=keep_docstrings).items():
         compiled[f"{path}c"] = replace(layer[path], data=bytecode)
     return compiled
 

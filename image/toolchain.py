@@ -1,7 +1,7 @@
-"""Run Debian's Python, OpenSSL, patchelf and strip from their unpacked packages.
+"""Run Debian's Python, OpenSSL, patchelf, strip and libdeflate from their unpacked packages.
 
-Bytecode depends on the version of Python, and compressed data on that of zlib. With the versions
-that are in the image, the same packages give the same digest on every machine.
+Bytecode depends on the version of Python, and compressed data on that of libdeflate. With
+Debian's versions, the same packages give the same digest on every machine.
 """
 
 import platform
@@ -23,10 +23,9 @@ LIBRARY_PACKAGES = (
 )
 # Debian's strip for all architectures, and its library.
 STRIP_PACKAGES = ("binutils-multiarch", "libsframe3")
-COMPRESS = """
-import gzip, sys
-sys.stdout.buffer.write(gzip.compress(sys.stdin.buffer.read(), mtime=0))
-"""
+# libdeflate writes gzip files that are 3% smaller than zlib's best.
+GZIP_PACKAGES = ("libdeflate-tools", "libdeflate0")
+BYTECODE = Path(__file__).with_name("bytecode.py")
 
 
 def native_architecture() -> str:
@@ -43,20 +42,21 @@ class Toolchain:
     def __init__(self, archive: Archive) -> None:
         self._archive = archive
 
-    def compile(self, sources: dict[str, bytes]) -> dict[str, bytes]:
+    def compile(self, sources: dict[str, bytes], *, keep_docstrings: bool) -> dict[str, bytes]:
         """Return the .pyc file of each source. The keys are the sources' paths in the image."""
         with tempfile.TemporaryDirectory() as folder:
             for path, source in sources.items():
                 Path(folder, path).parent.mkdir(parents=True, exist_ok=True)
                 Path(folder, path).write_bytes(source)
-            options = ["-q", "-b", "-d", "/", "--invalidation-mode=unchecked-hash"]
+            options = ["--keep-docstrings"] if keep_docstrings else []
             # Tracebacks in the image show no source, so the bytecode needs no columns.
-            self._python("-X", "no_debug_ranges", "-m", "compileall", *options, folder)
+            self._python("-X", "no_debug_ranges", BYTECODE, folder, *options)
             return {path: Path(folder, f"{path}c").read_bytes() for path in sources}
 
     def compress(self, data: bytes) -> bytes:
         """Return the data in gzip format."""
-        return self._python("-c", COMPRESS, stdin=data)
+        gzip = self._archive.need(GZIP_PACKAGES[0]).folder / "usr/bin/libdeflate-gzip"
+        return self._run(gzip, "-10", "-c", stdin=data)
 
     def rehash(self, folder: Path) -> None:
         """Create the links with which OpenSSL finds the certificates in a folder."""
@@ -83,7 +83,7 @@ class Toolchain:
             self._run(strip, "--strip-unneeded", file)
             return file.read_bytes()
 
-    def _python(self, *arguments: str, stdin: bytes = b"") -> bytes:
+    def _python(self, *arguments: str | Path) -> bytes:
         minimal, rest = (self._archive.need(name).folder for name in STDLIB_PACKAGES)
         environment = {
             "PYTHONHOME": str(minimal / "usr"),
@@ -92,13 +92,13 @@ class Toolchain:
             "PYTHONHASHSEED": "0",
         }
         python = self._archive.need(INTERPRETER_PACKAGE).folder / INTERPRETER
-        return self._run(python, "-BPS", *arguments, stdin=stdin, environment=environment)
+        return self._run(python, "-BPS", *arguments, environment=environment)
 
     def _run(
         self, *command: str | Path, stdin: bytes = b"", environment: dict[str, str] | None = None
     ) -> bytes:
         archive = self._archive
-        packages = map(archive.need, (*LIBRARY_PACKAGES, *STRIP_PACKAGES))
+        packages = map(archive.need, (*LIBRARY_PACKAGES, *STRIP_PACKAGES, *GZIP_PACKAGES))
         libraries = [str(package.folder / archive.lib) for package in packages]
         linker = archive.need("libc6").folder / archive.dynamic_linker()
         result = subprocess.run(

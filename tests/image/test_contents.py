@@ -38,14 +38,21 @@ for name, bytecode, sources in pickle.load(sys.stdin.buffer):
 
 @pytest.mark.smoke
 def test_is_small(image: Image, variant: Variant) -> None:
-    """To pull the default image, a node downloads at most 21 MB. `full` has at most 36 MB."""
-    limit = 21_000_000 if variant is Variant.DEFAULT else 36_000_000
+    """To pull the default image, a node downloads at most 19.5 MB. `full` has at most 36 MB."""
+    limit = 19_500_000 if variant is Variant.DEFAULT else 36_000_000
     assert sum(layer["size"] for layer in image.manifest["layers"]) <= limit
 
 
 def test_images_share_layers(own_image: Image, full_image: Image) -> None:
     """The image `full` contains all layers of the default image."""
     assert all(layer in full_image.manifest["layers"] for layer in own_image.manifest["layers"])
+
+
+def test_sqlalchemy_has_its_docstrings(full_root: Path) -> None:
+    """Its ORM parses them during its import, and some dialects import the ORM."""
+    libraries = full_root / "precheck/lib"
+    python: list[str | Path] = [next(libraries.glob("ld-*")), "--library-path", libraries]
+    subprocess.run([*python, full_root / PYTHON, "-Ic", "import sqlalchemy.orm"], check=True)
 
 
 def test_runs_the_gate_as_a_numeric_user(image: Image) -> None:
