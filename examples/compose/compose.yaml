@@ -19,7 +19,7 @@ services:
       DB_USER: app
       DB_PASSWORD_FILE: /run/secrets/db
     healthcheck:
-      test: [CMD, precheck, check, "file:///dev/shm/ready"]
+      test: [CMD, /precheck/bin/precheck, check, "file:///dev/shm/ready"]
       start_period: 1h
       start_interval: 1s
     secrets: [db]

@@ -1,3 +1,4 @@
+# This needs Compose 5.6 or later. For older versions, use compose.yaml.
 services:
   db:
     image: postgres:17
@@ -20,6 +21,7 @@ services:
     depends_on: [db]
     pre_start:
       - image: service-precheck
+        entrypoint: [/precheck/bin/precheck]
         command: ["--timeout=2m", "auto"]
 secrets:
   db:

@@ -1,4 +1,4 @@
-"""The guide's examples with a real engine, and with both Debian's and the newest Compose."""
+"""The guide's examples with a real engine, and with three versions of Compose."""
 
 import itertools
 import re
@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from harness.docker.engine import Engine, Result, running_engine
-from harness.guides import ROOT, blocks, commands, guide
+from harness.guides import ROOT, blocks, commands, guide, section
 from harness.process import need_cached
 from image.variants import Variant
 from service_precheck.core.project import DEFAULT_IMAGE
@@ -29,6 +29,10 @@ RUN = ("run", "--rm", "app")
 TESTS = ("up", "--exit-code-from", "app")
 HEALTHCHECK, PRE_START, SERVICE = "healthcheck.yaml", "pre-start.yaml", "compose.yaml"
 STARTED = "The application has started."
+PAGE = section(guide("compose"), "Compose")
+# Debian's Compose 2 has no `pre_start`. In 5.5, a hook cannot have an `entrypoint`.
+OLDER = ("debian", "5.5")
+EVERY_GATE = [(PRE_START, "newest"), *((SERVICE, version) for version in (*OLDER, "newest"))]
 _numbers = itertools.count()
 
 
@@ -85,9 +89,9 @@ class Project:
         template = f"--format={{{{.State.{field}}}}}"
         return self._engine.docker("inspect", template, f"{self.folder.name}-app-1")
 
-    def log_in(self, then: str) -> None:
+    def log_in(self, then: str, host: str = "db") -> None:
         """Let the application try to log in once, and then run a command."""
-        command = ["sh", "-c", f"{LOGIN} && {then}"]
+        command = ["sh", "-c", f"{LOGIN.replace('-h db', f'-h {host}')} && {then}"]
         self.services["app"] |= {"image": "postgres:17", "secrets": ["db"], "command": command}
 
 
@@ -97,21 +101,26 @@ def engine(dist: Path) -> Iterator[Engine]:
         engine.load(dist / Variant.DEFAULT.archive, DEFAULT_IMAGE)
         engine.import_root(chroot.OLDER)
         engine.build_stand_ins("alpine:3", "postgres:17")
-        shutil.copy(need_cached("docker-compose"), engine.work)
+        for program in ("docker-compose", "new-docker-compose"):
+            shutil.copy(need_cached(program), engine.work / program)
         yield engine
 
 
 @pytest.fixture
 def project(engine: Engine, example: str, version: str) -> Iterator[Project]:
-    programs = {"debian": ("docker", "compose"), "newest": (f"{engine.work}/docker-compose",)}
+    programs = {
+        "debian": ("docker", "compose"),
+        "5.5": (f"{engine.work}/docker-compose",),
+        "newest": (f"{engine.work}/new-docker-compose",),
+    }
     project = Project(engine, example, *programs[version])
     yield project
-    # Both versions can read the default file.
+    # All versions can read the default file.
     project.run("down", "--timeout=0", "--remove-orphans")
 
 
 def using(*examples: str) -> pytest.MarkDecorator:
-    """Run a test with these examples, and with each version of Compose that can read them."""
+    """Run a test with these examples, and with the oldest and newest Compose that read them."""
     pairs = [(example, "newest") for example in examples]
     pairs += [(example, "debian") for example in examples if example != PRE_START]
     return pytest.mark.parametrize(("example", "version"), pairs)
@@ -120,15 +129,47 @@ def using(*examples: str) -> pytest.MarkDecorator:
 @pytest.mark.smoke
 @using(HEALTHCHECK, PRE_START, SERVICE)
 def test_the_guide(project: Project, example: str) -> None:
-    """Each example, without a change, passes the commands that follow it in the guide."""
-    section = guide("compose").split(f"file:examples/compose/{example}")[1].split("\n## ")[0]
-    lines = commands(section)
+    """Each example, without a change, passes the commands in the guide."""
+    lines = commands(PAGE)
     assert lines[0][-2:] == list(WAIT)
     for docker, compose, *words in lines:
         assert (docker, compose) == ("docker", "compose")
-        done = project.run(*words)
+        done = project.run(f"--file={example}", *words)
         assert done.returncode == 0, done.stdout
         assert "down" in words or project.application("Status") == "running"
+
+
+def test_the_guide_shows_the_hook_of_the_example() -> None:
+    """The other tests run the example."""
+    _, hook = map(yaml.safe_load, blocks(PAGE, "yaml"))
+    example = yaml.safe_load((ROOT / "examples/compose" / PRE_START).read_text())
+    assert hook == {"pre_start": example["services"]["app"]["pre_start"]}
+
+
+@pytest.mark.parametrize(("example", "version"), EVERY_GATE)
+def test_a_service_with_an_entrypoint(project: Project) -> None:
+    """The gate runs its own program, whatever the application's entry point and PATH are."""
+    project.log_in(then="exit 7")
+    app = project.services["app"]
+    *app["entrypoint"], script = app["command"]
+    app["command"] = [script]
+    # The service `ready` shares this mapping, so it gets the variable, too.
+    app["environment"]["PATH"] = "/usr/lib/postgresql/15/bin:/usr/bin:/bin"
+    done = project.late(*TESTS)
+    assert (done.returncode, "logged in" in done.stdout) == (7, True), done.stdout
+
+
+@pytest.mark.parametrize(("example", "version"), EVERY_GATE)
+def test_extra_hosts(project: Project) -> None:
+    """The hook inherits them. The gate as a service needs its own copy."""
+    project.document["networks"] = {"default": {"ipam": {"config": [{"subnet": "10.9.0.0/24"}]}}}
+    project.services["db"]["networks"] = {"default": {"ipv4_address": "10.9.0.99"}}
+    project.services["app"]["environment"]["DB_HOST"] = "outside"
+    for name in project.services.keys() - {"db"}:
+        project.services[name]["extra_hosts"] = ["outside:10.9.0.99"]
+    project.log_in(then="exit 7", host="outside")
+    done = project.late(*TESTS)
+    assert (done.returncode, "logged in" in done.stdout) == (7, True), done.stdout
 
 
 @using(HEALTHCHECK, SERVICE)
@@ -239,25 +280,33 @@ def test_commands_that_skip_pre_start(project: Project) -> None:
 
 @using(PRE_START)
 @pytest.mark.parametrize("words", [UP, WAIT, TESTS], ids=" ".join)
-def test_pre_start_times_out(project: Project, engine: Engine, words: tuple[str, ...]) -> None:
-    """Compose prints the guide's error, and starts no application. Only Docker has the log."""
+def test_pre_start_times_out(project: Project, words: tuple[str, ...]) -> None:
+    """Compose starts no application, and its error contains the gate's reason."""
     project.hold.touch()
     project.services["app"]["pre_start"][0]["command"][0] = "--timeout=1s"
     done = project.compose(*words)
-    (error,) = blocks(guide("compose"), "text")
-    found = re.search(re.sub("[0-9a-f]{12}", "(.+)", re.escape(error.strip())), done.stdout)
     assert done.returncode != 0
-    assert found, done.stdout
+    assert "gave up" in done.stdout.partition("exited with code 124")[2], done.stdout
     assert project.application("Status") == "created"
-    assert "gave up" not in project.compose("logs").stdout
-    assert "gave up" in engine.docker("logs", found[1])
 
 
-@pytest.mark.parametrize(("example", "version"), [(PRE_START, "debian")])
+@using(PRE_START)
+def test_start_fails_with_pre_start(project: Project) -> None:
+    """After `stop`, only `up` starts the application again."""
+    assert project.compose(*WAIT).returncode == 0
+    assert project.compose("stop", "app").returncode == 0
+    done = project.compose("start", "app")
+    assert done.returncode != 0, done.stdout
+    assert project.compose(*WAIT).returncode == 0
+    assert project.application("Status") == "running"
+
+
+@pytest.mark.parametrize(("example", "version"), [(PRE_START, version) for version in OLDER])
 def test_an_older_compose_rejects_pre_start(project: Project) -> None:
     """It does not silently start the application without the gate."""
     done = project.compose(*WAIT)
-    assert (done.returncode != 0, "pre_start is not allowed" in done.stdout) == (True, True), done
+    assert done.returncode != 0
+    assert re.search("pre_start.* not allowed", done.stdout), done.stdout
 
 
 @pytest.mark.parametrize(("example", "version"), [(SERVICE, "newest")])
@@ -265,7 +314,7 @@ def test_auto_in_miniflux(project: Project, engine: Engine) -> None:
     """With the lines from the guide, Miniflux waits for a late database. Without, it restarts."""
     folder = engine.folder()
     shutil.copy(need_cached("miniflux"), folder)
-    lines = blocks(guide("own-image"), "dockerfile")[0]
+    lines = blocks(section(guide("compose"), "Your own image"), "dockerfile")[0]
     (folder / "Dockerfile").write_text(f"FROM alpine:3\nCOPY miniflux /bin/my-app\n{lines}")
     engine.docker("build", "--tag=miniflux", folder)
     password = (project.folder / "db-password").read_text().strip()

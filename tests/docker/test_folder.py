@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from harness.docker.engine import Engine, Result, running_engine
-from harness.guides import blocks, commands, guide
+from harness.guides import blocks, commands, guide, section
 from harness.tls import Authority
 from image.variants import Variant
 from service_precheck.core.project import DEFAULT_IMAGE
@@ -19,6 +19,7 @@ from tools.servers import chroot
 
 pytestmark = pytest.mark.timeout(300)
 
+PAGE = section(guide("compose"), "Your own image")
 BASES = ("alpine", "older", "newer", "scratch")
 CLI = "/precheck/bin/precheck"
 DATABASE = "postgres://app:canary@db/shop"
@@ -35,7 +36,7 @@ def engine(dist: Path, authority: Authority) -> Iterator[Engine]:
         engine.import_root(chroot.NEWER)
         engine.build_stand_ins("alpine", "older", "newer", "postgres")
         start_servers(engine, authority)
-        lines = "".join(blocks(guide("own-image"), "dockerfile"))
+        lines = "".join(blocks(PAGE, "dockerfile"))
         for base in BASES:
             folder = engine.folder()
             (folder / "Dockerfile").write_text(f"FROM {base}\n{APPLICATION}{lines}")
@@ -152,7 +153,7 @@ def test_get_a_shell(engine: Engine) -> None:
     engine.until(lambda: "db:5432" in engine.docker("logs", "my-container"))
     folder = engine.folder()
     (folder / "compose.yaml").write_text("{name: shell, services: {app: {image: my-image}}}")
-    lines = commands(guide("own-image"))
+    lines = commands(PAGE)
     assert lines
     for words in lines:
         keyboard, terminal = os.openpty()
@@ -218,5 +219,5 @@ def test_the_size_in_the_guide(own_image: Image) -> None:
     """The guide gives the folder's size, unpacked and compressed, to within a tenth."""
     unpacked = sum(map(len, own_image.files().values()))
     compressed = sum(layer["size"] for layer in own_image.manifest["layers"])
-    claimed = [int(size) * 1e6 for size in re.findall(r"(\d+) MB", guide("own-image"))]
+    claimed = [int(size) * 1e6 for size in re.findall(r"(\d+) MB", PAGE)]
     assert claimed == pytest.approx([unpacked, compressed], rel=0.1)

@@ -89,8 +89,8 @@ def test_pytest(enter: Enter, tmp_path: Path) -> None:
     shutil.copytree(ROOT / "examples/pytest", tmp_path, dirs_exist_ok=True)
     assert (tmp_path / "test_shop.py").exists()
     netns = enter(NetworkNamespace())
-    page = guide("pytest")
-    _, (*redis, _), (_, *web, _), _ = commands(page)
+    page = section(guide("compose"), "pytest")
+    (*redis, _), (_, *web, _), _ = commands(page)
 
     def start(*command: str) -> Gate:
         return enter(Gate(command=command, inside=[netns], cwd=tmp_path))
@@ -106,7 +106,7 @@ def test_pytest(enter: Enter, tmp_path: Path) -> None:
 
 def test_ci(tmp_path: Path) -> None:
     """The step in the guide for CI waits until PostgreSQL accepts its credentials."""
-    workflow, *_ = map(yaml.safe_load, blocks(guide("ci"), "yaml"))
+    workflow, *_ = map(yaml.safe_load, blocks(section(guide("compose"), "CI"), "yaml"))
     job = workflow["jobs"]["test"]
     password = job["services"]["db"]["env"]["POSTGRES_PASSWORD"]
     hba = "local all all trust", "host all all 127.0.0.1/32 scram-sha-256"
