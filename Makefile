@@ -187,7 +187,8 @@ test-cluster: dist/image.stamp
 test-policy: dist/image.stamp
 	$(SERVERS) policy
 	PRECHECK_API_SERVER=1.36 $(PYTEST) tests/policy -m policy $(ARGS)
-	PRECHECK_API_SERVER=1.36 $(PYTEST) tests/cluster/test_policy.py -n 3 -m cluster $(ARGS)
+	PRECHECK_API_SERVER=1.36 $(PYTEST) tests/cluster/test_policy.py tests/cluster/test_early_pull.py \
+		-n 3 -m cluster $(ARGS)
 	PRECHECK_API_SERVER=1.36 $(PYTEST) tests/cluster/test_chart.py -m cluster $(ARGS)
 
 test-operator: dist/image.stamp

@@ -92,8 +92,8 @@ def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 
 def front_page(readme: Path) -> str:
-    """Return the README up to its table of pages, with links that start in `docs`."""
-    text = readme.read_text().partition("\n## Documentation\n")[0]
+    """Return the README with links that start in `docs`, and without those that leave it."""
+    text = readme.read_text().partition("\n[Contributing]")[0]
     # `make names` makes the README's links absolute.
     text = re.sub(r"\]\((https://[^)]*/HEAD/)?docs/", "](", text)
     return re.sub(r"(?m)^<!--.*\n\n?", "", text) + "\n"

@@ -28,7 +28,6 @@ from harness.process import GATE, Gate, Wrapper
 ORIGINALS = os.environ.get("PRECHECK_ORIGINALS", "")
 # These programs retry by themselves. Each prints its text after an attempt has failed.
 OPTIONAL = {
-    "airflow": "Waiting for migrations",
     "docker-compose-wait": "not yet available",
     "dockerize": "Problem with dial",
     "k8s-wait-for": "Waiting for",
@@ -127,10 +126,6 @@ LINES = [
     Line(
         "alembic current --check-heads",
         "exec:///usr/local/bin/alembic#arg=current#arg=--check-heads#attempt-timeout=60s",
-    ),
-    Line(
-        "airflow db check-migrations",
-        "exec:///usr/local/bin/airflow#arg=db#arg=check-migrations#attempt-timeout=60s",
     ),
     Line("job migrate", "kube://job/migrate", "k8s-wait-for"),
     Line("job-wr migrate", "kube://job/migrate", "k8s-wait-for"),

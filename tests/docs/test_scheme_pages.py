@@ -80,7 +80,7 @@ def test_options_exist(page: Path) -> None:
 
 
 def test_rules_for_json_are_valid() -> None:
-    """The gate accepts each rule for JSON on the page about HTTP."""
+    """The gate accepts each rule for JSON in the section about HTTP."""
     text = section((DOCS / "services/general.md").read_text(), "HTTP endpoints")
     rules = [span for span in in_sentences(text) if re.match("#json=.", span)]
     assert rules
@@ -107,8 +107,7 @@ def test_every_scheme_has_a_section(name: str) -> None:
 
 
 def test_suggestions_are_on_their_page() -> None:
-    """The page about services without a scheme lists exactly the targets that error messages
-    suggest."""
+    """The manual's targets for services without a scheme are those that errors suggest."""
     text = (DOCS / "services/others.md").read_text()
     rows = re.findall(r"^\| [\w ]+ \| `([^`]+)` \|", text, re.MULTILINE)
     assert rows

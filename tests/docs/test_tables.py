@@ -143,7 +143,7 @@ def test_library_page_describes_every_public_name() -> None:
 
 
 def test_every_cause_has_an_explanation() -> None:
-    """The code and the page about causes explain each cause once, in whole sentences and in the
+    """The code and the manual explain each cause once, in whole sentences and in the
     same order."""
     assert tuple(remedies.ADVICE) == tuple(Cause)
     for advice in remedies.ADVICE.values():

@@ -131,7 +131,8 @@ ADVICE = {
         '`sidecar.istio.io/nativeSidecar: "true"` for Istio, or '
         '`config.beta.linkerd.io/proxy-enable-native-sidecar: "true"` for Linkerd. Or exclude the '
         'port from the mesh: `traffic.sidecar.istio.io/excludeOutboundPorts: "3306"` or '
-        '`config.linkerd.io/skip-outbound-ports: "3306"`. All of these are annotations of the pod.',
+        '`config.linkerd.io/skip-outbound-ports: "3306"`. The mesh then no longer encrypts the '
+        "traffic to that port. All of these are annotations of the pod.",
     ),
     Cause.UNREACHABLE: Advice(
         "The network reports that it has no route to the address.",

@@ -45,7 +45,7 @@ health.serve(int(os.environ["PORT"]))
 
 
 def test_django_under_uwsgi(tmp_path: Path) -> None:
-    """With the lines from the guide to Django, all four workers answer, also after a reload."""
+    """With the manual's lines for Django, all four workers answer, also after a reload."""
     with Server("uWSGI", tmp_path, after=DJANGO) as server:
         workers = server.wait_for_workers()
         server.wait_for_monitor(workers)

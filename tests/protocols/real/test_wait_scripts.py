@@ -32,7 +32,6 @@ from harness.wait_scripts import (
     Side,
     expect,
     for_lines,
-    provided,
 )
 
 pytestmark = [pytest.mark.xdist_group("wait_scripts"), pytest.mark.timeout(300)]
@@ -275,27 +274,3 @@ def test_alembic(line: Line, folder: Path) -> None:
     expect(NEITHER, installed(line), side=side)
     shell("alembic upgrade second", side)
     expect(BOTH, installed(line), side=side)
-
-
-@for_lines("airflow")
-def test_airflow(line: Line, folder: Path) -> None:
-    """Airflow's own check succeeds after the migrations.
-
-    Without Airflow, a script takes its place.
-    """
-    airflow = provided("airflow")
-    if airflow is None:
-        script = folder / "airflow"
-        script.write_text(
-            '#!/bin/sh\ncase "$*" in\n'
-            '"db migrate") touch migrated;;\n'
-            '"db check-migrations") test -e migrated;;\n'
-            "*) exit 2;;\nesac\n"
-        )
-        script.chmod(0o755)
-        airflow = str(script)
-    line = line.swap({"/usr/local/bin/airflow": airflow})
-    side = Side({"AIRFLOW_HOME": str(folder), "HOME": str(folder)}, cwd=folder)
-    expect(NEITHER, line, side=side)
-    shell(f"{airflow} db migrate", side)
-    expect(BOTH, line, side=side)

@@ -12,6 +12,9 @@ variable such as DB_PASSWORD, whatever it contains. Then the value must have one
 | port    | 5432                     | the name is for a port     | all                |
 | servers | db-0:5432,db-1:5432      | the name is for an address | all                |
 | Service | db                       | the manifests contain it   | all                |
+
+A server without a port needs a name for a host. A Service does not count under a name for a user
+or a database.
 """
 
 import re
