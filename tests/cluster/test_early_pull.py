@@ -3,10 +3,12 @@
 from collections.abc import Iterator
 
 import pytest
+import yaml
 
 from bench.cluster.registry import slow_registry
 from harness.cluster.helpers import EXAMPLES, Namespace, Object, exclusively, until
 from harness.cluster.policy import GATE_IMAGE, admitted, annotated, installed, why
+from harness.guides import blocks, guide, section
 from service_precheck.arguments import OPEN
 from service_precheck.stack.model.api.injection import APP_VOLUME, CONTAINER
 from tools.cluster import images
@@ -14,6 +16,7 @@ from tools.cluster.settings import LOCAL_REGISTRY, NODES
 
 pytestmark = pytest.mark.timeout(600)
 
+HEADING = "Pull the application's image early"
 VOLUME = "precheck-early-pull"
 TARGET = "http://cache/ready"
 
@@ -126,9 +129,9 @@ def test_the_node_pulls_while_the_server_is_missing(namespace: Namespace) -> Non
         with installed(namespace, "pullEarly=true"):
             start("injected", TARGET)
         gate = {"name": "precheck", "image": GATE_IMAGE, "args": [TARGET]}
-        source = {"reference": image("written"), "pullPolicy": "IfNotPresent"}
-        volume = {"name": "early-pull", "image": source}
-        start("written", "", initContainers=[gate], volumes=[volume])
+        (snippet,) = blocks(section(guide("kubernetes"), HEADING), "yaml")
+        volumes = yaml.safe_load(snippet.replace("shop:1", image("written")))
+        start("written", "", initContainers=[gate], **volumes)
         until(lambda: pulled() >= {"injected", "written"}, namespace.problems)
         assert "default" not in pulled()
         assert "for cache:80" in why(namespace)

@@ -80,7 +80,7 @@ def test_the_generated_pages_stay_current(tmp_path: Path) -> None:
     run = partial(subprocess.run, cwd=root, env={**os.environ, "PYTHONPATH": "src"}, check=True)
     own_environment = f"BIN={Path(sys.executable).parent}", "--assume-old=.venv/dev.stamp"
     run(["make", "names", f"REPOSITORY={REPOSITORY}", f"IMAGE={IMAGE}", *own_environment])
-    assert IMAGE in (root / "docs/guides/gitops.md").read_text()
+    assert IMAGE in (root / "docs/guides/kubernetes.md").read_text()
     run([sys.executable, "-m", "bench.docs_tables", "--check"])
 
 

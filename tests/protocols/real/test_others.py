@@ -104,7 +104,7 @@ def test_a_command_line_client() -> None:
     """
     need("pg_isready", "postgresql-client")
     port = free_port()
-    text = example(("db.shop.svc", "127.0.0.1"), ("5432", str(port)))
+    text = example(("arg=db.shop.svc", "arg=127.0.0.1"), ("5432", str(port)))
     done = run(text, "--timeout=1s", "--output=plain")
     assert done.status == 124
     assert "no response" in done.stderr
