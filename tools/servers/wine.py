@@ -12,8 +12,8 @@ from packaging.markers import Marker
 from . import debian
 from .paths import cache
 
-VERSION = "3.14.7"
-PACKAGE = f"python={VERSION}=h53f6dd8_101_cp314"
+VERSION = "3.14.6"
+PACKAGE = f"python={VERSION}=h53f6dd8_102_cp314"
 # Newer wheels of cryptography need a library of Windows that Wine 8 lacks.
 REQUIREMENTS = Path(__file__).parents[2] / "requirements/lowest.txt"
 _DIGEST = hashlib.sha256(REQUIREMENTS.read_bytes()).hexdigest()[:12]
