@@ -16,6 +16,8 @@ VERSION = "3.14.6"
 PACKAGE = f"python={VERSION}=h53f6dd8_102_cp314"
 # Newer wheels of cryptography need a library of Windows that Wine 8 lacks.
 REQUIREMENTS = Path(__file__).parents[2] / "requirements/lowest.txt"
+# Wine 8 aborts at this function. Without it, `shutil` copies files on its own.
+STARTUP = "import _winapi\ndel _winapi.CopyFile2\n"
 _DIGEST = hashlib.sha256(REQUIREMENTS.read_bytes()).hexdigest()[:12]
 FOLDER = cache() / f"windows-python-{VERSION}-{_DIGEST}"
 
@@ -36,6 +38,7 @@ def install() -> None:
         words += ["--platform=win_amd64", f"--python-version={VERSION}"]
         words += [f"--target={made}/Lib/site-packages", "--upgrade"]
         subprocess.run([sys.executable, "-m", "pip", *words], check=True)
+        (made / "Lib/site-packages/sitecustomize.py").write_text(STARTUP)
         made.rename(FOLDER)
 
 
