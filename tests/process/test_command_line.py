@@ -82,7 +82,7 @@ def test_an_open_gate_exits_with_0() -> None:
 
 @pytest.mark.slow
 def test_a_note_about_a_command_without_dashes(tmp_path: Path) -> None:
-    """If a name after a target does not resolve and is a program, one note suggests `--`."""
+    """If a name does not resolve and is a program, one note suggests `--`."""
     for name in ("run.invalid", "test.invalid"):
         (tmp_path / name).touch(0o755)
 
@@ -94,7 +94,7 @@ def test_a_note_about_a_command_without_dashes(tmp_path: Path) -> None:
     text = log(READY, "run.invalid", "test.invalid")
     assert "note: run.invalid: this is also a program" in text
     assert text.count("put -- before it") == 1
-    assert "put --" not in log("run.invalid", "other.invalid")
+    assert "put --" in log("run.invalid", "other.invalid")
     assert "put --" not in log(READY, "run.invalid", "--", "true")
 
 

@@ -257,11 +257,11 @@ def _write_note(note: str) -> None:
 
 
 def _missing_dashes(target: Target, arguments: list[str], request: Request) -> str:
-    """Return a note if a target is the first program after other targets: `db:5432 nginx`."""
+    """Return a note if a target is the first program among them, as in `db:5432 nginx`."""
     if not target.bare or target.port or request.command or target.host not in arguments:
         return ""
     note = "this is also a program; to run it instead of waiting for a DNS name, put -- before it"
-    for member in request.root.members[1:]:
+    for member in request.root.members:
         if not isinstance(member, Target) or not member.bare or member.port:
             continue
         if any(os.access(path, os.X_OK) for path in candidates(member.host)):
