@@ -142,3 +142,10 @@ def test_a_whole_cluster(
     exits = [line.split(": ")[2] for line in output.splitlines() if "status 2" in line]
     assert sorted(exits) == ["deployment/broken", "deployment/empty"]
     assert "skipped auto in c/deployment/hidden:" in notes
+
+
+def test_an_undefined_name_beside_a_possible_link() -> None:
+    """A Service may supply the port, as in Nextcloud's chart, but nothing supplies the host."""
+    web = gated({"REDIS_URL": "redis://$(REDIS_HOST):$(REDIS_HOST_PORT)"})
+    assert verdicts(web) == ["error target"]
+    assert verdicts(gated({"REDIS_URL": "redis://cache.example.com:$(REDIS_SERVICE_PORT)"})) == []

@@ -61,7 +61,11 @@ def shown_settings(gate: ResolvedContainer) -> ShownSettings | None:
             definitions[other] > 1 or (other not in values and gate.may_link(other))
             for other in used
         )
-        if value is None or is_open or not all(map(_is_credential, used & hidden)):
+        # Nothing can repair an address with a name that has no definition, and is not a link.
+        in_address = VARIABLE.findall((variable.value or "").rpartition("@")[2])
+        is_broken = any(other and not gate.may_have(other) for other in in_address)
+        is_open = not is_broken and (is_open or not all(map(_is_credential, used & hidden)))
+        if value is None or is_open:
             values[name] = _HIDDEN
             hidden.add(name)
             continue
