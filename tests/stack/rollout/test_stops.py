@@ -8,7 +8,7 @@ import pytest
 from tests.stack.broken import IN_CLUSTER
 from tests.stack.rollout.simulation import replace_workload, retrying, rollout, statuses
 from tests.stack.snapshot import Snapshot
-from tests.stack.why.situations import ago, condition
+from tests.stack.why.situations import ago, condition, waiting_for_api
 
 # The result, and the first and the last second at which it may come.
 ENDS = {
@@ -266,3 +266,19 @@ def test_an_idle_minute():
     counts = {}
     rollout(snapshot, script=lambda elapsed: counts.update({elapsed: len(snapshot.requests)}))
     assert (counts[max(counts)] - counts[0]) / (max(counts) / 60) <= 45
+
+
+@pytest.mark.parametrize(("exit_code", "result"), [(75, "lasting-cause"), (None, "timeout")])
+def test_a_refused_login(exit_code, result):
+    """The gate's restart proves that the refusal has lasted. Its log does not."""
+    snapshot = waiting_for_api("postgresql://api:80/shop: wrong password [auth-refused]")
+    (status,) = snapshot.manifest("Pod", "web")["status"]["initContainerStatuses"]
+
+    def script(elapsed):
+        if exit_code and elapsed > 120 and not status["restartCount"]:
+            end = {"exitCode": exit_code, "finishedAt": ago(snapshot, 0)}
+            status.update(restartCount=1, lastState={"terminated": end})
+
+    run = rollout(snapshot, TIMEOUT, script=script)
+    assert run.result == result
+    assert run.seconds > 120

@@ -9,12 +9,14 @@ from dataclasses import replace
 from itertools import chain
 
 from service_precheck.core.causes import Cause
+from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.needs.skips import is_skipped
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.outlook import Outlook
 from service_precheck.stack.why.answer.steps import Blocker, Blockers, Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.attempts import explain_attempt
@@ -188,9 +190,21 @@ class Dependencies:
             return steps
         if blocker := explain_attempt(self._waiter, attempt):
             if line.cause is Cause.AUTH_REFUSED and isinstance(blocker, Diagnosis):
-                blocker = with_password_source(self._waiter, target, blocker)
+                return [*steps, self._with_line(self._refusal(target, blocker), line)]
             steps.append(self._with_line(self._step(target, blocker), line))
         return steps
+
+    def _refusal(self, target: Target, refusal: Diagnosis) -> Step:
+        """Return the step to a refused login. Without a gate, the application would crash there.
+
+        The log does not show when the gate has last tried. An exit for fresh variables does.
+        """
+        refusal = with_password_source(self._waiter, target, refusal)
+        if not self._container.is_gate:
+            return self._step(target, refusal)
+        has_exited = self._container.exit_code == ExitStatus.RESTART
+        tried = self._container.ended if has_exited else self._container.pod.created
+        return self._step(target, refusal.with_outlook(Outlook.LASTING)).as_of(tried)
 
     def _with_service_name(self, target: Target) -> Target:
         # A log may show only the address of a Service.
