@@ -74,6 +74,17 @@ def test_add_gates_safely(own: Namespace) -> None:
     assert "old-cache" not in why(own)
 
 
+def test_the_trial_finds_what_would_end_the_gate(own: Namespace) -> None:
+    """Without the guide's timeout, both gates would exit with status 2."""
+    (trial,) = set(re.findall(r"auto#timeout=\w+", STEPS))
+    broken = {"REDIS_URL": "redis://$(REDIS_HOST):6379"}
+    own.apply(application("broken", trial, broken), application("empty", trial))
+    own.wait_ready()
+    remedies = {finding["object"]: finding["right"] for finding in skipped(own)}
+    assert "auto#ignore=REDIS_URL" in remedies["deployment/broken"]
+    assert "remove the target" in remedies["deployment/empty"]
+
+
 def test_the_result_shows_the_wait(own: Namespace) -> None:
     """It names the target for which the gate has waited, but not the one that was ready."""
     own.apply(application("shop", "localhost\napi:80"))

@@ -171,9 +171,26 @@ def test_check(dead: dict[str, str], enter: Enter) -> None:
     assert [item["cause"] for item in json.loads(done.stdout)["dependencies"]] == [None, "refused"]
 
 
-@pytest.mark.parametrize("target", ["auto#timeout=1m", "auto#optional#file=/dev/null"])
-def test_a_check_of_nothing_fails(target: str) -> None:
+@pytest.mark.parametrize(
+    ("variables", "line"),
+    [
+        ({}, "auto: skipped [local]"),
+        ({"DB_HOST": "$(PG_HOST)"}, "DB_HOST: skipped [local] {found-in=DB_HOST}"),
+    ],
+)
+@pytest.mark.slow
+def test_a_timeout_records_what_would_be_an_error(variables, line, tmp_path):
+    """So `lint --cluster` reports it, before the user removes the timeout."""
+    result = tmp_path / "result"
+    result.touch()
+    assert run(f"--termination-log={result}", "auto#timeout=1m", env=variables).status == 0
+    assert result.read_text().splitlines()[1:] == [line]
+    assert call("check", "auto#timeout=1m", env=variables).status == 1
+
+
+def test_a_check_of_nothing_fails() -> None:
     """A script must not take a typing error for a healthy server."""
+    target = "auto#optional#file=/dev/null"
     done = call("check", target)
     assert (done.status, done.stdout) == (1, "not ready: there is nothing to check\n")
     assert json.loads(call("check", "--output=json", target).stdout)["ready"] is False

@@ -73,7 +73,7 @@ def test_no_server_is_an_error(settings):
     with pytest.raises(UsageError, match="auto found no database"):
         nodes(settings, "auto")
     assert len(nodes(settings, "auto", "api:80")) == 1
-    assert not nodes(settings, "auto#timeout=3m")
+    assert [node.name for node in nodes(settings, "auto#timeout=3m")] == ["auto"]
     assert not nodes(settings, "auto#optional")
 
 
@@ -151,7 +151,7 @@ def test_a_broken_address_is_an_error(settings, words):
     assert "tulip7" not in str(error.value)
     assert len(nodes(f"{settings} | {REDIS}", "auto", way_out)) == 1
     assert not nodes(settings, way_out)
-    assert len(nodes(f"{settings} | {REDIS}", "auto#timeout=3m")) == 1
+    assert len(nodes(f"{settings} | {REDIS}", "auto#timeout=3m")) == 2
     assert "exits with status 2" in call("explain", env=variables(settings)).stdout
 
 

@@ -45,6 +45,8 @@ def found(path, content, *others, settings="A=1"):
     with open(path, "wb") as file:
         file.write(content.encode() if isinstance(content, str) else content)
     members = nodes(settings, f"auto#timeout=1m#file={path}", *others)
+    # With this timeout, a skipped stand-in replaces the error that there is no server.
+    members = [member for member in members if member.name != "auto"]
     return [leaf for node in members[: len(others) or None] for leaf in leaves(node)]
 
 

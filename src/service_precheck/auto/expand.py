@@ -15,7 +15,7 @@ from service_precheck.targets.groups import Group, Node, is_auto
 from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
 
 from .found_targets import Discovery, discover, settings_behind
-from .rejections import errors_in
+from .rejections import errors_in, skipped_errors
 
 MAX_NOTES = 100
 
@@ -73,14 +73,20 @@ def expand(root: Group, environment: Mapping[str, str], *, is_monitor: bool = Fa
 
         is_urgent = not merged(root.members)[OPTIONAL]
         targets = monitored(targets, [node.name for node in members], is_urgent=is_urgent)
-    members += targets
+    advice = way_to_settings(root, environment)
+    skipped = []
+    if not is_monitor:
+        auto = merged(root.members)
+        skipped = skipped_errors(found, auto, advice, has_other_targets=bool(members))
+    members += targets + skipped
     notes = [note for node in targets for note in _notes_about(node, environment)]
     for name, reason in found.skipped.items():
+        if any(name in target.found_in for target in skipped):
+            continue
         if reason.needs_attention or (reason.explains_absence and not members):
             notes.append(f"skipped {name}: {reason}")
     del notes[MAX_NOTES:]
     if not members:
-        advice = way_to_settings(root, environment)
         notes.append(f"found no database, cache, queue or search server to check; {advice}")
     return root.replace(
         need=len(members), members=tuple(members), notes=tuple(notes), files=NO_FILES

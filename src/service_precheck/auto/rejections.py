@@ -1,9 +1,10 @@
 """Decide whether the findings of `auto` are an error. A gate that checks nothing must not open."""
 
-from service_precheck.core.errors import InvalidInput
+from service_precheck.core.errors import InvalidInput, Masked
 from service_precheck.discovery.servers.addresses import Broken
 from service_precheck.targets.auto import REQUIRED
-from service_precheck.targets.common_options import OPTIONAL, TIMEOUT
+from service_precheck.targets.common_options import ON_TIMEOUT, OPTIONAL, TIMEOUT
+from service_precheck.targets.groups import AUTO
 from service_precheck.targets.target import Target
 
 from .found_targets import Discovery
@@ -20,22 +21,48 @@ def errors_in(
     if not auto[REQUIRED] and (auto[OPTIONAL] or auto[TIMEOUT]):
         # The user wants the application to start in any case.
         return []
-    broken = [
-        InvalidInput(
+    return list(_errors(found, auto, advice, has_other_targets=has_other_targets).values())
+
+
+def skipped_errors(
+    found: Discovery, auto: Target, advice: str, *, has_other_targets: bool
+) -> list[Target]:
+    """Return a target that the gate skips at once for each error that only `#timeout=` allows.
+
+    The gate's result then shows what would block the application without that option.
+    """
+    if not auto[TIMEOUT] or auto[OPTIONAL] or auto[REQUIRED]:
+        return []
+    from service_precheck.targets.building.unusable import stand_in  # noqa: PLC0415 rarely needed
+
+    options = TIMEOUT.given(auto[TIMEOUT]) + ON_TIMEOUT.given("start")
+    targets = []
+    for name, error in _errors(found, auto, advice, has_other_targets=has_other_targets).items():
+        target = stand_in(error._replace(given=Masked(name or AUTO)), options)
+        targets.append(target.replace(found_in=(name,) if name else ()))
+    return targets
+
+
+def _errors(
+    found: Discovery, auto: Target, advice: str, *, has_other_targets: bool
+) -> dict[str, InvalidInput]:
+    """Return the error in each broken setting by its name, or under "" that there is no server."""
+    broken = {
+        name: InvalidInput(
             f"auto cannot use {name}: {reason}",
             f"{reason.advice}; if the application does not use it, {ignore_advice([name])}",
         )
         for name, reason in found.skipped.items()
         if isinstance(reason, Broken)
-    ]
+    }
     if broken or found.has_server:
-        return broken[:MAX_LISTED_SETTINGS]
+        return dict(list(broken.items())[:MAX_LISTED_SETTINGS])
     is_explained = any(reason.explains_absence for reason in found.skipped.values())
     if not auto[REQUIRED] and (has_other_targets or is_explained):
-        return []
+        return {}
     subject = "auto#required" if auto[REQUIRED] else "auto"
     problem = f"{subject} found no database, cache, queue or search server in the variables"
     if skipped := [f"{name} because {reason}" for name, reason in found.skipped.items()]:
         problem += f", and skipped {', '.join(skipped[:MAX_LISTED_SETTINGS])}"
     remedy = "give the gate the application's variables (in a pod, env and envFrom)"
-    return [InvalidInput(problem, f"{remedy}; {advice}")]
+    return {"": InvalidInput(problem, f"{remedy}; {advice}")}

@@ -49,7 +49,12 @@ def target_for(
     """Return the target that reports why another one is unusable, without quoting a value."""
     name = _display_name(template, rejection, variables)
     problem, correction = _warning(template, rejection, variables)
-    return Target(_SCHEME, given=options, unusable=InvalidInput(problem, correction, given=name))
+    return stand_in(InvalidInput(problem, correction, given=name), options)
+
+
+def stand_in(error: InvalidInput, options: Given) -> Target:
+    """Return a target that fails with an error. `error.given` is its name."""
+    return Target(_SCHEME, given=options, unusable=error)
 
 
 def _warning(

@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 
 from service_precheck.arguments import WAIT_FOR
 from service_precheck.auto.hints import ignore_advice
+from service_precheck.core.causes import Cause
 from service_precheck.core.text import counted
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.injection import future_gate
@@ -74,7 +75,7 @@ def _remedy(start: IncompleteStart) -> str:
     if not all(line.found_in for line in start.skipped):
         ways.append("remove the target")
     causes = " ".join(dict.fromkeys(line.cause for line in start.skipped if line.cause))
-    return (
-        f"the server may be back; if not, precheck help {causes} --in pod says what to correct; "
-        f"if the application does not need the server, {', or '.join(ways)}"
-    )
+    step = f"the server may be back; if not, precheck help {causes} --in pod says what to correct"
+    if causes == Cause.LOCAL:
+        step = "the gate cannot use its own settings, and its log says what to correct"
+    return f"{step}; if the application does not need the server, {', or '.join(ways)}"
