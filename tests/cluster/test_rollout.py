@@ -80,7 +80,7 @@ def test_the_rollback_in_the_guide(namespace, tmp_path):
         words = namespace.cluster.inside("sh", "-c", commands)
         return subprocess.run(words, cwd=tmp_path, env=env, capture_output=True, text=True)
 
-    assert deploy(server(), "helm install shop ./chart").returncode == 0
+    assert deploy(server(), script).returncode == 0
     assert deploy(server("echo second"), script).returncode == 0
     done = deploy(server(command=["absent"]), script)
     assert done.returncode == 1
