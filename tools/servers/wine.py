@@ -16,8 +16,8 @@ VERSION = "3.14.6"
 PACKAGE = f"python={VERSION}=h53f6dd8_102_cp314"
 # Newer wheels of cryptography need a library of Windows that Wine 8 lacks.
 REQUIREMENTS = Path(__file__).parents[2] / "requirements/lowest.txt"
-# Wine 8 aborts at this function. Without it, `shutil` copies files on its own.
-STARTUP = "import _winapi\ndel _winapi.CopyFile2\n"
+# Wine 8 aborts in these parts of Python. `shutil` and `platform` also work without them.
+STARTUP = "import _winapi, sys; del _winapi.CopyFile2; sys.modules['_wmi'] = None\n"
 _DIGEST = hashlib.sha256(REQUIREMENTS.read_bytes()).hexdigest()[:12]
 FOLDER = cache() / f"windows-python-{VERSION}-{_DIGEST}"
 
