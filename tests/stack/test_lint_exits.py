@@ -45,6 +45,12 @@ def injected(variables: Json, name: str = "web", targets: str = "auto") -> Json:
         ({"DB_HOST": "$(ADDRESS)", "ADDRESS": SERVER}, BROKEN),
         ({"DB_HOST": "<no value>", "REDIS_URL": HIDDEN}, BROKEN),
         ({"PW": HIDDEN, "DATABASE_URL": "postgres://app:$(PW)@$(PG_HOST)/shop"}, BROKEN),
+        # A Service may supply the port, as in Nextcloud's chart, but nothing supplies the host.
+        ({"REDIS_URL": "redis://$(REDIS_HOST):$(REDIS_HOST_PORT)"}, BROKEN),
+        ({"DATABASE_URL": "postgres://app:$(PW)@$(PG_SERVICE_HOST):5432/$(DB_NAME)"}, []),
+        ({"DATABASE_URL": "host=$(PG_SERVICE_HOST) user=app password=ab$(cd)e"}, []),
+        ({"H": HIDDEN, "DATABASE_URL": "postgres://$(H)?application_name=$(POD_NAME)"}, []),
+        ({"H": HIDDEN, "DATABASE_URL": "$(H)?application_name=$(POD_NAME)"}, []),
         ({"ADDRESS": SERVER, "DB_HOST": "$(ADDRESS)"}, []),
         ({"ADDRESS": HIDDEN, "DB_HOST": "$(ADDRESS)"}, []),
         ({"DB_HOST": "$(PG_SERVICE_HOST)"}, []),
@@ -142,10 +148,3 @@ def test_a_whole_cluster(
     exits = [line.split(": ")[2] for line in output.splitlines() if "status 2" in line]
     assert sorted(exits) == ["deployment/broken", "deployment/empty"]
     assert "skipped auto in c/deployment/hidden:" in notes
-
-
-def test_an_undefined_name_beside_a_possible_link() -> None:
-    """A Service may supply the port, as in Nextcloud's chart, but nothing supplies the host."""
-    web = gated({"REDIS_URL": "redis://$(REDIS_HOST):$(REDIS_HOST_PORT)"})
-    assert verdicts(web) == ["error target"]
-    assert verdicts(gated({"REDIS_URL": "redis://cache.example.com:$(REDIS_SERVICE_PORT)"})) == []

@@ -4,6 +4,7 @@
 "`auto` finds no server". So it keeps track of each value that the manifests hide.
 """
 
+import re
 from collections import Counter
 from dataclasses import dataclass
 
@@ -18,6 +19,7 @@ from .resolved import VARIABLE, ResolvedContainer, as_started
 _HIDDEN = "${HIDDEN}"
 # Flux or a template may still replace these, and Flux turns `$$(` into `$(`.
 _UNRENDERED = ("${", "{{", "$$(")
+_URL = re.compile(r"[\w+:-]+://(?:.*@)?(?P<server>[^/?;\s]*)")
 
 
 @dataclass(frozen=True)
@@ -61,11 +63,8 @@ def shown_settings(gate: ResolvedContainer) -> ShownSettings | None:
             definitions[other] > 1 or (other not in values and gate.may_link(other))
             for other in used
         )
-        # Nothing can repair an address with a name that has no definition, and is not a link.
-        in_address = VARIABLE.findall((variable.value or "").rpartition("@")[2])
-        is_broken = any(other and not gate.may_have(other) for other in in_address)
-        is_open = not is_broken and (is_open or not all(map(_is_credential, used & hidden)))
-        if value is None or is_open:
+        is_open = is_open or not all(map(_is_credential, used & hidden))
+        if value is None or (is_open and not _has_undefined_host(variable, gate)):
             values[name] = _HIDDEN
             hidden.add(name)
             continue
@@ -73,6 +72,12 @@ def shown_settings(gate: ResolvedContainer) -> ShownSettings | None:
         if used & hidden:
             hidden.add(name)
     return ShownSettings(values, frozenset(hidden))
+
+
+def _has_undefined_host(variable: EnvVar, gate: ResolvedContainer) -> bool:
+    """Return True for a URL whose host or port has a `$(NAME)` that nothing can replace."""
+    url = _URL.match(variable.value or "")
+    return url is not None and not all(map(gate.may_have, VARIABLE.findall(url["server"])))
 
 
 def _written_value(variable: EnvVar, gate: ResolvedContainer) -> str | None:
