@@ -268,7 +268,9 @@ def test_an_idle_minute():
     assert (counts[max(counts)] - counts[0]) / (max(counts) / 60) <= 45
 
 
-@pytest.mark.parametrize(("exit_code", "result"), [(75, "lasting-cause"), (None, "timeout")])
+@pytest.mark.parametrize(
+    ("exit_code", "result"), [(75, "lasting-cause"), (124, "lasting-cause"), (None, "timeout")]
+)
 def test_a_refused_login(exit_code, result):
     """The gate's restart proves that the refusal has lasted. Its log does not."""
     snapshot = waiting_for_api("postgresql://api:80/shop: wrong password [auth-refused]")
@@ -278,6 +280,7 @@ def test_a_refused_login(exit_code, result):
         if exit_code and elapsed > 120 and not status["restartCount"]:
             end = {"exitCode": exit_code, "finishedAt": ago(snapshot, 0)}
             status.update(restartCount=1, lastState={"terminated": end})
+            status["state"]["running"]["startedAt"] = end["finishedAt"]
 
     run = rollout(snapshot, TIMEOUT, script=script)
     assert run.result == result

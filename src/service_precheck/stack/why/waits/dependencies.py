@@ -9,7 +9,6 @@ from dataclasses import replace
 from itertools import chain
 
 from service_precheck.core.causes import Cause
-from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.model.containers.gate_log import GateLine
@@ -197,13 +196,12 @@ class Dependencies:
     def _refusal(self, target: Target, refusal: Diagnosis) -> Step:
         """Return the step to a refused login. Without a gate, the application would crash there.
 
-        The log does not show when the gate has last tried. An exit for fresh variables does.
+        The log does not show when the gate has last tried, but that was after its last start.
         """
         refusal = with_password_source(self._waiter, target, refusal)
-        if not self._container.is_gate:
+        if not self._container.is_gate or refusal.kind is CauseKind.STARTING:
             return self._step(target, refusal)
-        has_exited = self._container.exit_code == ExitStatus.RESTART
-        tried = self._container.ended if has_exited else self._container.pod.created
+        tried = self._container.running_since or self._container.ended
         return self._step(target, refusal.with_outlook(Outlook.LASTING)).as_of(tried)
 
     def _with_service_name(self, target: Target) -> Target:
