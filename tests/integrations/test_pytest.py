@@ -331,3 +331,10 @@ def test_auto_fails_after_the_timeout(run: Run, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setenv("REDIS_HOST", "127.0.0.1:1")
     done = run(MANY.format(marker='"auto", timeout=0.5'))
     assert "1 passed, 6 errors" in done.stdout
+
+
+def test_a_target_that_is_skipped_at_once(run: Run) -> None:
+    """The tests pass, but the output says that nothing was checked."""
+    done = run(MANY.format(marker='"env(UNSET_HOST):80#timeout=6s#on-timeout=start"'))
+    assert done.returncode == 0
+    assert "precheck: skipping env(UNSET_HOST):80: " in done.stdout + done.stderr

@@ -21,7 +21,8 @@ def errors_in(
     if not auto[REQUIRED] and (auto[OPTIONAL] or auto[TIMEOUT]):
         # The user wants the application to start in any case.
         return []
-    return list(_errors(found, auto, advice, has_other_targets=has_other_targets).values())
+    errors = _errors(found, auto, advice, has_other_targets=has_other_targets)
+    return list(errors.values())[:MAX_LISTED_SETTINGS]
 
 
 def skipped_errors(
@@ -56,7 +57,7 @@ def _errors(
         if isinstance(reason, Broken)
     }
     if broken or found.has_server:
-        return dict(list(broken.items())[:MAX_LISTED_SETTINGS])
+        return broken
     is_explained = any(reason.explains_absence for reason in found.skipped.values())
     if not auto[REQUIRED] and (has_other_targets or is_explained):
         return {}

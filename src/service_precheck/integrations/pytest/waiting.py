@@ -21,6 +21,7 @@ from service_precheck.reading import expanded, parse_all
 from service_precheck.report import words
 from service_precheck.system.files import lock
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
+from service_precheck.targets.target import Target
 from service_precheck.targets.values import DURATION
 
 
@@ -45,6 +46,9 @@ def wait_once(
     root = expanded(written, os.environ)
     if root.notes and not root.members:
         show(f"precheck: auto: {root.notes[-1]}")
+    for node in root.members:
+        if isinstance(node, Target) and node.unusable:
+            show(f"precheck: skipping {node.name}: {node.unusable.problem}")
     by_key = {_key(node, seconds): node for node in root.members}
     with ExitStack() as stack:
         # All processes take the locks in the same order, so they cannot deadlock.
