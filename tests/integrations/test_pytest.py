@@ -337,4 +337,4 @@ def test_a_target_that_is_skipped_at_once(run: Run) -> None:
     """The tests pass, but the output says that nothing was checked."""
     done = run(MANY.format(marker='"env(UNSET_HOST):80#timeout=6s#on-timeout=start"'))
     assert done.returncode == 0
-    assert "precheck: skipping env(UNSET_HOST):80: " in done.stdout + done.stderr
+    assert "precheck: skipping env(UNSET_HOST):80: " in done.stdout
