@@ -34,11 +34,18 @@ PROBE_SECONDS = 10
 # killed a blocked worker, the next one does not open the monitor's port.
 APPLICATION = """
 import os
+from urllib.error import URLError
 from urllib.request import urlopen
 
 def read():
-    with urlopen("http://cache/ready") as reply:
-        return reply.read()
+    while True:
+        try:
+            with urlopen("http://cache/ready") as reply:
+                return reply.read()
+        except URLError as error:
+            # The kernel gives up after two minutes, and on a busy machine the outage lasts longer.
+            if not isinstance(error.reason, TimeoutError):
+                raise
 
 def app(environ, start_response):
     start_response("200 OK", [])
