@@ -7,6 +7,7 @@ cannot be built from its Go module. Instead, the tests themselves serve an archi
 and chart, and write the status of the GitRepository or HelmChart.
 """
 
+import shutil
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -399,6 +400,8 @@ def test_the_guide_to_helm(
     restrict(namespace)
     page = section(guide("gitops"), "Flux")
     folder = repository_of(guide("gitops"), tmp_path)
+    # This chart is for Argo CD. The test packs all of `charts` as the shop's chart.
+    shutil.rmtree(folder / "charts/service-precheck")
     hook = labelled(restricted_pod("true"), "Job")
     hook["metadata"]["annotations"] = {"helm.sh/hook": "pre-install"}
     hook["spec"]["template"]["metadata"]["labels"] = {"app": "hook"}
