@@ -92,6 +92,8 @@ class Node:
             # One test blocks writes in the same way as a server whose disk is full. By default, the
             # server removes such a block after 30 s.
             *("cluster.info.update.interval=1h", "discovery.type=single-node"),
+            # Otherwise, a node assigns no shards on a machine whose disk is nearly full.
+            "cluster.routing.allocation.disk.threshold_enabled=false",
             f"path.repo={self.folder}/snapshots",
             *(*own, *self._settings),
         ]
