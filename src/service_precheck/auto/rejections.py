@@ -47,7 +47,7 @@ def skipped_errors(
 def _errors(
     found: Discovery, auto: Target, advice: str, *, has_other_targets: bool
 ) -> dict[str, InvalidInput]:
-    """Return the error in each broken setting by its name, or under "" that there is no server."""
+    """Return each error by its setting's name. If `auto` finds nothing, that name is empty."""
     broken = {
         name: InvalidInput(
             f"auto cannot use {name}: {reason}",

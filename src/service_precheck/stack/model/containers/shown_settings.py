@@ -63,8 +63,10 @@ def shown_settings(gate: ResolvedContainer) -> ShownSettings | None:
             definitions[other] > 1 or (other not in values and gate.may_link(other))
             for other in used
         )
-        is_open = is_open or not all(map(_is_credential, used & hidden))
-        if value is None or (is_open and not _has_undefined_host(variable, gate)):
+        uses_hidden_setting = not all(map(_is_credential, used & hidden))
+        may_vary = is_open or uses_hidden_setting
+        # No hidden value can repair a URL whose host is undefined.
+        if value is None or (may_vary and not _has_undefined_host(variable, gate)):
             values[name] = _HIDDEN
             hidden.add(name)
             continue
