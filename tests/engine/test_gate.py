@@ -3,7 +3,7 @@
 import random
 import re
 from collections.abc import Iterator
-from itertools import product
+from itertools import pairwise, product
 from pathlib import Path
 
 import pytest
@@ -25,6 +25,7 @@ from tests.engine.simulated import DOWN, UP, Simulation
 
 FINAL = Verdict(Cause.FAILED, "can never become ready", final=True)
 STARTING = Verdict(Cause.STARTING, "is starting")
+READ_ONLY = Verdict(Cause.READ_ONLY, "is read-only")
 NOWHERE = Verdict(Cause.RESOLVER_TIMEOUT, "nobody answered")
 
 
@@ -577,9 +578,28 @@ def test_shortest_delay_depends_on_whether_the_server_was_reached(
     It waits longer after other attempts.
     """
     with Simulation(min_interval=min_interval) as sim:
-        sim.returns("a", DOWN, DOWN, STARTING, STARTING, UP)
+        sim.returns("a", DOWN, DOWN, READ_ONLY, READ_ONLY, UP)
         assert sim.run("x://a").status == ExitStatus.OPEN
         assert sim.probed["a"] == pytest.approx([0.0, 0.05, 0.1, 0.1 + pause, 0.1 + 2 * pause])
+
+
+@pytest.mark.parametrize(
+    ("min_interval", "pauses"), [(0.0, [0.05, 0.05, 0.1, 0.2, 0.4, 0.8, 0.95]), (1.0, [1.0] * 7)]
+)
+def test_short_pauses_after_a_port_has_opened(min_interval: float, pauses: list[float]) -> None:
+    """PostgreSQL listens for a few milliseconds before it accepts a login."""
+    with Simulation(min_interval=min_interval) as sim:
+        sim.returns("a", *[DOWN] * 80, *[STARTING] * 7, UP)
+        sim.run("x://a")
+    assert [b - a for a, b in pairwise(sim.probed["a"][80:])] == pytest.approx(pauses)
+
+
+def test_a_server_that_comes_and_goes_gets_the_short_pauses_once(sim: Simulation) -> None:
+    """A balancer may alternate between a closed port and a starting server."""
+    sim.returns("a", *[DOWN] * 80, STARTING, DOWN, STARTING, UP)
+    sim.run("x://a")
+    pauses = [b - a for a, b in pairwise(sim.probed["a"][80:])]
+    assert pauses == pytest.approx([0.05, 0.95, 0.95])
 
 
 @pytest.mark.parametrize("verdict", [DOWN, STARTING])

@@ -292,6 +292,9 @@ class Prober:
         pacing = leaf.pacing
         if pacing.activity is Activity.PROBING and pause is None:
             return
+        if verdict.cause == Cause.STARTING and pacing.was_closed and pacing.opened is None:
+            pacing.opened = leaf.checked
+        pacing.was_closed = verdict.cause == Cause.REFUSED
         if verdict.cause == Cause.AUTH_REFUSED:
             if not pacing.refusals:
                 pacing.refused_since = leaf.checked
@@ -365,15 +368,19 @@ class Prober:
     def _scheduled_delay(self, leaf: Leaf, verdict: Verdict) -> tuple[float, float]:
         """Return the two delays of `_delay` according to the schedule alone."""
         waited = leaf.checked - self._begun
+        min_interval = leaf.plan.target.scheme.min_interval
         has_reached = _has_reached_server(leaf, verdict)
         if has_reached:
-            min_delay = schedule.min_server_delay(leaf.plan.target.scheme.min_interval)
+            min_delay = schedule.min_server_delay(min_interval)
         else:
             min_delay = schedule.MIN_UNREACHED_DELAY_SECONDS
         name_is_missing = verdict.cause == Cause.NAME_NOT_FOUND and not has_reached
         wait = schedule.next_wait(
             waited, leaf.attempts, min_delay, self._draw, name_is_missing=name_is_missing
         )
+        if verdict.cause == Cause.STARTING and leaf.pacing.opened is not None:
+            wait = max(min_interval, schedule.just_opened(wait, leaf.checked - leaf.pacing.opened))
+            min_delay = min(min_delay, wait)
         if has_reached and not leaf.needs_more_successes:
             attempt = leaf.pacing.last_attempt
             wait = schedule.sparing(wait, attempt.connections, attempt.seconds)

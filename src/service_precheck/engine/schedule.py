@@ -8,6 +8,8 @@ what the last attempt has cost:
   and each login takes CPU time from that work. So the delay is at least a quarter of a second, and
   `sparing` extends it if the attempt was slow or needed several connections. Such a server gets at
   most 80 connections in the first minute. A loop that tries once a second makes 60.
+- Many servers open their port a moment before they are ready. While such a server says that it is
+  starting, `just_opened` shortens the first delays, which costs it up to five more connections.
 - A closed port costs the server nothing. The delay is a second, and `net.port_poll` ends it as soon
   as the port opens.
 - A name that does not exist costs only a DNS query, so both limits are lower.
@@ -96,6 +98,11 @@ def next_wait(
         return min_delay * (1 + draw)
     wait = min(DELAY_RATIO * waited, ceiling(waited, name_is_missing=name_is_missing))
     return max(min_delay, wait * (1 - JITTER * draw))
+
+
+def just_opened(wait: float, open_for: float) -> float:
+    """Shorten a delay to the age of a starting server's port, so that the first delays double."""
+    return min(wait, max(MIN_UNREACHED_DELAY_SECONDS, open_for))
 
 
 def sparing(wait: float, connections: int, seconds: float) -> float:

@@ -56,6 +56,10 @@ class Pacing:
         self.due = begun
         # If set, the next attempt first polls the closed ports.
         self.polls: PortPolls | None = None
+        self.was_closed = False
+        # The time at which a closed port first turned into a starting server. It never moves, so a
+        # server that comes and goes gets the short delays only once.
+        self.opened: float | None = None
         # The number of refused logins in a row.
         self.refusals = 0
         # While `refusals` is not 0, the time at which to retry the login with the same credentials.
