@@ -72,6 +72,16 @@ def test_an_address_that_may_be_unused() -> None:
     assert causes(snapshot) == ["missing deployment/shop"]
 
 
+def test_a_server_that_is_switched_off() -> None:
+    """Its address may be unused, so the answer about the namespace only has a note."""
+    snapshot = calling("ORDERS_URL", "http://me:hunter2@orders:80")
+    assert "switched off" not in ask(snapshot).notes
+    snapshot.objects.remove(snapshot.manifest("Pod", "orders"))
+    snapshot.manifest("Deployment", "orders")["spec"]["replicas"] = 0
+    assert causes(snapshot) == []
+    assert "switched off: deployment/orders (variable ORDERS_URL of shop)" in ask(snapshot).notes
+
+
 def logging(line: str) -> Snapshot:
     """Return a stack that has long been up. Only this line in shop's log names an address."""
     snapshot = Snapshot.of("all-is-up")

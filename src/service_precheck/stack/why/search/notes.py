@@ -82,6 +82,7 @@ def doubts(cluster: Cluster, examined: list[Object]) -> list[str]:
         *_recent_restarts(cluster, workloads),
         *_note("These logs end with a failed connection", list(_complaints(cluster, workloads))),
         *_note("These logs show a refused login", list(_refusals(cluster, workloads))),
+        *_switched_off_callees(cluster, workloads),
         *services.notes(cluster, only(Service, examined)),
         *routers.notes(cluster, only(Router, examined)),
         *_suspended(cluster, only(Release, examined)),
@@ -256,6 +257,11 @@ def mistyped_fields(examined: list[Object]) -> list[str]:
     """Return a sentence about fields of the wrong type, which a lax custom kind may have."""
     sentences = {f"in {field.owner}, {field.problem}" for field in wrong_fields(examined)}
     return _note("This answer may be incomplete", sorted(sentences))
+
+
+def _switched_off_callees(cluster: Cluster, workloads: list[Workload]) -> list[str]:
+    phrases = {phrase for client in workloads for phrase in calls.switched_off(cluster, client)}
+    return _note("Running pods have addresses of servers that are switched off", sorted(phrases))
 
 
 def _unread_callees(cluster: Cluster, workloads: list[Workload]) -> list[str]:

@@ -69,6 +69,17 @@ def unread_hosts(cluster: Cluster, workload: Workload) -> Iterator[str]:
             yield edge.address
 
 
+def switched_off(cluster: Cluster, workload: Workload) -> Iterator[str]:
+    """Yield a phrase for each address of a running workload whose server is switched off."""
+    if not cluster.current_pods(workload):
+        return
+    for edge in _edges(cluster, workload):
+        if edge.is_sure and not _is_telemetry(cluster, edge):
+            blockers = services.likely_blockers(cluster, workload, edge.address, edge.port)
+            for server in filter(_is_switched_off, blockers):
+                yield f"{server} ({edge.evidence} of {workload.name})"
+
+
 def _edges(cluster: Cluster, workload: Workload) -> Iterable[Edge]:
     return address_edges(workload, cluster.with_config_maps(workload))
 
