@@ -6,7 +6,7 @@ from itertools import groupby
 from textwrap import TextWrapper
 
 from service_precheck.catalogue.rows import Category
-from service_precheck.core.text import escaped
+from service_precheck.core.text import counted, escaped
 from service_precheck.stack.model.needs.edges import Edge
 
 from .dependencies import MergedEdge
@@ -71,7 +71,7 @@ def _facts(dependency: MergedEdge) -> Iterator[str]:
     if dependency.edge.server is None:
         yield "outside the stack"
     first, *more = dependency.evidence
-    yield f"{first} and {len(more)} more" if more else str(first)
+    yield f"{first} and {counted(len(more), 'other place')}" if more else str(first)
 
 
 def as_json(graphs: list[Graph]) -> Iterator[str]:
