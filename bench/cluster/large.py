@@ -8,9 +8,11 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
@@ -58,8 +60,7 @@ WHY = Command(GATE, (PRECHECK, "why", "-A"), "for one reason", status=1)
 def measure(_programs: Programs, *, quick: bool) -> Iterator[Row]:
     """Yield the costs of `why -A` and `kubectl get`, and how they grow with the cluster."""
     cpu = {}
-    for pods in (FEW_PODS, MANY_PODS):
-        costs = compare(pods, rounds=1 if quick else 3)
+    for pods, costs in compare(rounds=1 if quick else 5).items():
         memory = {name: [cost.mebibytes for cost in runs] for name, runs in costs.items()}
         times = {name: [cost.seconds for cost in runs] for name, runs in costs.items()}
         cpu[pods] = Row(f"large/{pods}/cpu", "s", times)
@@ -71,15 +72,25 @@ def measure(_programs: Programs, *, quick: bool) -> Iterator[Row]:
     yield Row("large/growth", "times", growth, Goal(MANY_PODS / FEW_PODS))
 
 
-def compare(pods: int, rounds: int) -> dict[str, list[Cost]]:
-    """Return the costs of both commands, which take turns on the same objects."""
-    costs: dict[str, list[Cost]] = {GATE: [], KUBECTL: []}
+def compare(rounds: int) -> dict[int, dict[str, list[Cost]]]:
+    """Return the costs of both commands for each number of pods.
+
+    The sizes take turns, too. Otherwise, a change in the machine's speed would count as growth.
+    """
+    with _cluster(FEW_PODS) as few, _cluster(MANY_PODS) as many:
+        clusters = {FEW_PODS: few, MANY_PODS: many}
+        costs = {pods: defaultdict[str, list[Cost]](list) for pods in clusters}
+        for _, command, pods in product(range(rounds), (WHY, GET), clusters):
+            costs[pods][command.title].append(cost_of(command, clusters[pods]))
+    return {pods: dict(runs) for pods, runs in costs.items()}
+
+
+@contextmanager
+def _cluster(pods: int) -> Iterator[dict[str, str]]:
+    """Serve a cluster of this size. Yield the environment for its clients."""
     objects = simulated_objects.stuck(pods // simulated_objects.PODS_PER_TEAM)
     with serving(Api(objects, GATE_LOG)) as variables:
-        env = {**os.environ, **variables, "PATH": f"{BIN}:{os.environ['PATH']}"}
-        for command in (WHY, GET) * rounds:
-            costs[command.title].append(cost_of(command, env))
-    return costs
+        yield {**os.environ, **variables, "PATH": f"{BIN}:{os.environ['PATH']}"}
 
 
 def cost_of(command: Command, env: dict[str, str]) -> Cost:
