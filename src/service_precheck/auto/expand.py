@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Iterator, Mapping
+from typing import NamedTuple
 
 from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.core.errors import InvalidInput, UsageError
@@ -13,6 +14,7 @@ from service_precheck.targets.auto import FILE, LOGIN, REQUIRED, merged
 from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Group, Node, is_auto
 from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
+from service_precheck.targets.target import Target
 
 from .found_targets import Discovery, discover, settings_behind
 from .rejections import errors_in, skipped_errors
@@ -20,17 +22,29 @@ from .rejections import errors_in, skipped_errors
 MAX_NOTES = 100
 
 
+class Findings(NamedTuple):
+    """What `auto` finds in this process, and what the gate does about its faults."""
+
+    discovery: Discovery
+    # The gate exits with these.
+    errors: list[InvalidInput]
+    # With `#timeout=`, these targets stand for the errors.
+    skipped: list[Target]
+    # What to do if there is no server.
+    advice: str
+
+
 def discover_here(
     root: Group, environment: Mapping[str, str], *, is_monitor: bool = False
-) -> tuple[Discovery, list[InvalidInput]]:
-    """Return what `auto` finds, and the errors in that. Raises UsageError for its options.
+) -> Findings:
+    """Return what `auto` finds. Raises UsageError for its options.
 
     The monitor's readiness needs the servers only if they are `#required`.
     """
     auto = merged(root.members)
     # The options of several `auto` may contradict each other.
-    if errors := auto.scheme.errors(auto):
-        raise UsageError(*errors)
+    if conflicts := auto.scheme.errors(auto):
+        raise UsageError(*conflicts)
     if is_monitor and not auto[REQUIRED]:
         auto = auto.with_option(OPTIONAL, True)
     runtime = detect_runtime(environment)
@@ -44,11 +58,13 @@ def discover_here(
         # After a rotation, each replica would keep sending the old password.
         spares_accounts=is_monitor and not auto.has(LOGIN),
     )
-    advice, has_other = way_to_settings(root, environment), not all(map(is_auto, root.members))
-    return found, errors_in(found, auto, advice, has_other_targets=has_other)
+    advice, has_other = _way_to_settings(root, environment), not all(map(is_auto, root.members))
+    errors = errors_in(found, auto, advice, has_other_targets=has_other)
+    skipped = skipped_errors(found, auto, advice, has_other_targets=has_other)
+    return Findings(found, errors, skipped, advice)
 
 
-def way_to_settings(root: Group, environment: Mapping[str, str]) -> str:
+def _way_to_settings(root: Group, environment: Mapping[str, str]) -> str:
     """Return the advice if `auto` finds no server."""
     if root.files.variants:
         return "profiles and later documents do not count, so name the servers as targets"
@@ -64,7 +80,7 @@ def expand(root: Group, environment: Mapping[str, str], *, is_monitor: bool = Fa
 
     Raises UsageError.
     """
-    found, errors = discover_here(root, environment, is_monitor=is_monitor)
+    found, errors, skipped, advice = discover_here(root, environment, is_monitor=is_monitor)
     if errors:
         raise UsageError(*errors)
     members, targets = [node for node in root.members if not is_auto(node)], list(found.targets)
@@ -73,11 +89,6 @@ def expand(root: Group, environment: Mapping[str, str], *, is_monitor: bool = Fa
 
         is_urgent = not merged(root.members)[OPTIONAL]
         targets = monitored(targets, [node.name for node in members], is_urgent=is_urgent)
-    advice = way_to_settings(root, environment)
-    skipped = []
-    if not is_monitor:
-        auto = merged(root.members)
-        skipped = skipped_errors(found, auto, advice, has_other_targets=bool(members))
     members += targets + skipped
     notes = [note for node in targets for note in _notes_about(node, environment)]
     for name, reason in found.skipped.items():

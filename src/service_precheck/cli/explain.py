@@ -4,7 +4,7 @@ import os
 from collections.abc import Mapping
 
 from service_precheck.arguments import ENV_FILE, FROM
-from service_precheck.auto.expand import discover_here, way_to_settings
+from service_precheck.auto.expand import discover_here
 from service_precheck.auto.ports import with_protocols
 from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
@@ -45,7 +45,6 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     blocks = ["\n".join(explained(node, files)) for node in written]
     if root.has_auto:
         auto = merged(root.members)
-        found, errors = discover_here(root, request.environment)
-        advice = way_to_settings(root, request.environment)
+        found, errors, _, advice = discover_here(root, request.environment)
         blocks.append("\n".join(explained_auto(auto, found, errors, advice)))
     return print_result("\n\n".join(blocks) + "\n", 0)

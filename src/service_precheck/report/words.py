@@ -34,7 +34,7 @@ def name(state: State) -> str:
 def word(state: State) -> str:
     """Return the state in one word: `ready`, `waiting`, or `failed` if the gate has given up.
 
-    Nobody waits for an optional dependency. If it is not ready, the word is `optional`. For an
+    Nobody waits for an optional dependency. If it is not ready, the word is `optional`. For a
     skipped dependency, it is `warning`.
     """
     if state.skipped:
