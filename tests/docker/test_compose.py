@@ -26,7 +26,9 @@ LOGIN = (
 UP = ("up",)
 WAIT = ("up", "--wait")
 RUN = ("run", "--rm", "app")
-TESTS = ("up", "--exit-code-from", "app")
+ALL_TESTS = ("up", "--exit-code-from", "app")
+# If Compose 5.8 follows the gate, too, and sees it exit, it waits for ever for the application.
+TESTS = (*ALL_TESTS, "app")
 HEALTHCHECK, PRE_START, SERVICE = "healthcheck.yaml", "pre-start.yaml", "compose.yaml"
 STARTED = "The application has started."
 PAGE = section(guide("compose"), "Compose")
@@ -173,7 +175,7 @@ def test_extra_hosts(project: Project) -> None:
 
 
 @using(HEALTHCHECK, SERVICE)
-@pytest.mark.parametrize("words", [RUN, TESTS], ids=" ".join)
+@pytest.mark.parametrize("words", [RUN, TESTS, ALL_TESTS], ids=" ".join)
 def test_the_status_is_that_of_the_application(project: Project, words: tuple[str, ...]) -> None:
     """The application waits for a late server, and runs to its end."""
     project.log_in(then="sleep 1; exit 7")
