@@ -1,5 +1,6 @@
 """The page for people, in a real browser."""
 
+import re
 import signal
 import time
 from typing import TYPE_CHECKING
@@ -101,7 +102,9 @@ def test_page_follows_a_real_dependency(browser: Chrome) -> None:
     browser.get("about:blank")
     errors = console(browser)
     assert errors
-    assert [error for error in errors if "ERR_CONNECTION" not in error] == []
+    # Chromium's word depends on how far a request has come when the monitor ends.
+    is_lost = re.compile(r"net::ERR_(CONNECTION_|SOCKET_NOT_CONNECTED|EMPTY_RESPONSE)").search
+    assert [error for error in errors if not is_lost(error)] == []
 
 
 def test_update_keeps_what_the_reader_does(page: Page) -> None:
