@@ -7,7 +7,7 @@ import yaml
 
 from bench.cluster.registry import slow_registry
 from harness.cluster.helpers import EXAMPLES, Namespace, Object, exclusively, until
-from harness.cluster.policy import GATE_IMAGE, admitted, annotated, installed, why
+from harness.cluster.policy import GATE_IMAGE, admitted, annotated, installed, wait_for_policy, why
 from harness.guides import blocks, guide, section
 from service_precheck.arguments import OPEN
 from service_precheck.stack.model.api.injection import APP_VOLUME, CONTAINER
@@ -126,6 +126,8 @@ def test_the_node_pulls_while_the_server_is_missing(namespace: Namespace) -> Non
     with slow_registry(namespace.cluster, {namespace.name: busybox}, seconds=0):
         with installed(namespace):
             start("default", TARGET)
+        # The API server keeps a deleted policy for a moment, which would pass for the next one.
+        wait_for_policy(namespace, is_active=False)
         with installed(namespace, "pullEarly=true"):
             start("injected", TARGET)
         gate = {"name": "precheck", "image": GATE_IMAGE, "args": [TARGET]}
