@@ -30,7 +30,7 @@ class Findings(NamedTuple):
     errors: list[InvalidInput]
     # With `#timeout=`, these targets stand for the errors.
     skipped: list[Target]
-    # What to do if there is no server.
+    # What to do if `auto` finds no server.
     advice: str
 
 
