@@ -8,7 +8,6 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -79,10 +78,12 @@ def compare(rounds: int) -> dict[int, dict[str, list[Cost]]]:
     """
     with _cluster(FEW_PODS) as few, _cluster(MANY_PODS) as many:
         clusters = {FEW_PODS: few, MANY_PODS: many}
-        costs = {pods: defaultdict[str, list[Cost]](list) for pods in clusters}
+        costs: dict[int, dict[str, list[Cost]]] = {
+            pods: {GATE: [], KUBECTL: []} for pods in clusters
+        }
         for _, command, pods in product(range(rounds), (WHY, GET), clusters):
             costs[pods][command.title].append(cost_of(command, clusters[pods]))
-    return {pods: dict(runs) for pods, runs in costs.items()}
+    return costs
 
 
 @contextmanager

@@ -103,7 +103,7 @@ def test_page_follows_a_real_dependency(browser: Chrome) -> None:
     errors = console(browser)
     assert errors
     # Chromium's word depends on how far a request has come when the monitor ends.
-    is_lost = re.compile(r"net::ERR_(CONNECTION_|SOCKET_NOT_CONNECTED|EMPTY_RESPONSE)").search
+    is_lost = re.compile(r"net::ERR_(CONNECTION_|SOCKET_NOT_CONNECTED)").search
     assert [error for error in errors if not is_lost(error)] == []
 
 
