@@ -114,6 +114,17 @@ def test_an_unusable_file(content, problem, subcommand):
     assert "hunter2" not in done.stderr
 
 
+@pytest.mark.parametrize("real", ["redis://:r0se@old", ""])
+def test_explain_names_an_override(real):
+    """A forgotten `export` hides the file's value. The note shows neither value."""
+    Path(".env").write_text("REDIS_URL=redis://:tu1ip@new\nSAME=1\nONLY_HERE=1")
+    done = call("explain", "--env-file=.env", env={"REDIS_URL": real, "SAME": "1"})
+    (note,) = done.stderr.splitlines()
+    assert "REDIS_URL overrides --env-file" in note
+    assert "r0se" not in note
+    assert "tu1ip" not in note
+
+
 @pytest.mark.parametrize("subcommand", ["check", "explain"])
 @pytest.mark.parametrize("target", ["auto", "auto#required"])
 def test_the_advice(subcommand, target):

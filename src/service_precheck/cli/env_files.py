@@ -17,11 +17,16 @@ OPTION = "--env-file"
 
 
 def load(
-    paths: Sequence[str], environment: Mapping[str, str], timeout: float | None = None
+    paths: Sequence[str],
+    environment: Mapping[str, str],
+    timeout: float | None = None,
+    *,
+    shows_overrides: bool = False,
 ) -> dict[str, str]:
     """Add the variables in some files to this process, and return the `environment` with them.
 
-    A later file wins, but no file replaces a real variable. Raises UsageError and TimeoutError.
+    A later file wins, but no file replaces a real variable. With `shows_overrides`, a note names
+    each real variable whose value differs. Raises UsageError and TimeoutError.
     """
     loaded: dict[str, str] = {}
     for path in paths:
@@ -36,8 +41,13 @@ def load(
     for name, value in loaded.items():
         if isinstance(value, Incomplete) and name not in environment:
             # The name of the missing variable may be a part of a password.
-            note = f"{name} {INCOMPLETE}, so the reference stays in its value"
-            print_error(wrapped_for_terminal(f"{command_name()}: note: {note}\n"))
+            _note(f"{name} {INCOMPLETE}, so the reference stays in its value")
+        if shows_overrides and environment.get(name, value) != value:
+            _note(f"the variable {name} overrides {OPTION}; to use the file's value, unset it")
         # The command gets UTF-8, even if the locale has another encoding.
         os.environ.setdefault(os.fsdecode(name.encode()), os.fsdecode(value.encode()))
     return result
+
+
+def _note(text: str) -> None:
+    print_error(wrapped_for_terminal(f"{command_name()}: note: {text}\n"))

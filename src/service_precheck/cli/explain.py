@@ -32,7 +32,9 @@ SYNTAX = Syntax("explain", "[OPTIONS] [TARGET...]", DESCRIPTION, OPTIONS)
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Print what each target means."""
-    request = SYNTAX.read_targets(arguments, environment, allows_skipping=True)
+    request = SYNTAX.read_targets(
+        arguments, environment, allows_skipping=True, shows_overrides=True
+    )
     path = request.options["resolv-conf"]
     files = Files()
     if path:

@@ -68,17 +68,19 @@ class Syntax(NamedTuple):
         *,
         probed: bool = False,
         allows_skipping: bool = False,
+        shows_overrides: bool = False,
     ) -> Request:
         """Like `read`, for a subcommand that takes targets and variables as the gate does.
 
         The gate's other variables have no effect. If the targets will be `probed`, the variables
-        for their passwords must be set. `allows_skipping` is as in `parse_all`.
+        for their passwords must be set. `allows_skipping` is as in `parse_all`, and
+        `shows_overrides` as in `env_files.load`.
         """
         parsed = self._parse(arguments, environment)
         if paths := parsed.options.get(ENV_FILE.name):
             from . import env_files  # noqa: PLC0415 it loads a library
 
-            environment = env_files.load(paths, environment)
+            environment = env_files.load(paths, environment, shows_overrides=shows_overrides)
             parsed = self._parse(arguments, environment)
         request = read_request(
             self.program,
