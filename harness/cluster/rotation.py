@@ -1,8 +1,11 @@
 """PostgreSQL, and applications whose Secrets have an outdated password."""
 
 from harness.cluster.helpers import Namespace, Object, new
+from harness.cluster.policy import GATE_IMAGE
 from harness.cluster.workloads import workload
+from harness.deploy import image_fields, with_component
 from service_precheck.arguments import WAIT_FOR
+from service_precheck.stack.model.api.injection import INJECT
 from tools.cluster.images import REGISTRY
 
 SERVICES = f"{REGISTRY}/services:1"
@@ -53,3 +56,18 @@ def client(name: str, secret_name: str, targets: str = "") -> Object:
     deployment = workload("Deployment", name, container)
     deployment["spec"]["template"]["metadata"]["annotations"] = {WAIT_FOR: targets}
     return deployment
+
+
+def as_job(deployment: Object) -> Object:
+    """Return a Job that fails at the first failure of any container."""
+    template = deployment["spec"]["template"]
+    template["spec"]["restartPolicy"] = "Never"
+    spec = {"backoffLimit": 0, "template": template}
+    return new("Job", deployment["metadata"]["name"], "batch/v1", spec=spec)
+
+
+def through_component(original: Object) -> Object:
+    """Return a workload with the gate that the Component adds."""
+    original["metadata"]["labels"] = {INJECT: "true"}
+    (changed,) = with_component(original, **image_fields(GATE_IMAGE))
+    return changed

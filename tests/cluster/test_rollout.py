@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from harness.cluster import rotation
 from harness.cluster.asking import User
 from harness.cluster.helpers import ROOT, new
 from harness.cluster.releases import BROKEN, HEALTHY
@@ -47,6 +48,20 @@ def test_a_broken_release(namespace, tmp_path, name):
     status, result = follow(namespace, release.objects, tmp_path, "--grace=10s")
     assert (status, result["result"]) == (1, "lasting-cause")
     assert {cause["kind"] for cause in result["why"]["causes"]} == release.kinds
+
+
+@pytest.mark.usefixtures("services")
+@pytest.mark.parametrize("kind", ["Deployment", "Job"])
+def test_a_wrong_password(namespace, tmp_path, kind):
+    """The gate of a Deployment restarts, and that of a Job keeps trying."""
+    rotation.start_postgres(namespace)
+    client = rotation.client("shop", "db", "auto")
+    client = rotation.through_component(rotation.as_job(client) if kind == "Job" else client)
+    objects = [rotation.secret("db", rotation.OLD_PASSWORD), client]
+    status, result = follow(namespace, objects, tmp_path, "--grace=10s")
+    assert (status, result["result"]) == (1, "lasting-cause")
+    assert "secret/db" in json.dumps(result["why"]["causes"])
+    assert rotation.OLD_PASSWORD not in json.dumps(result)
 
 
 def test_a_failed_job_that_is_deleted_at_once(namespace, tmp_path):

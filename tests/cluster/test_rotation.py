@@ -2,30 +2,22 @@
 
 import pytest
 
-from harness.cluster.helpers import Namespace, Object, new, until
-from harness.cluster.policy import GATE_IMAGE, installed, why
-from harness.cluster.rotation import OLD_PASSWORD, PASSWORD, client, secret, start_postgres
-from harness.deploy import image_fields, with_component
+from harness.cluster.helpers import Namespace, Object, until
+from harness.cluster.policy import installed, why
+from harness.cluster.rotation import (
+    OLD_PASSWORD,
+    PASSWORD,
+    as_job,
+    client,
+    secret,
+    start_postgres,
+    through_component,
+)
 from service_precheck.engine.state import ExitStatus
-from service_precheck.stack.model.api.injection import INJECT
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.usefixtures("services")]
 
 TARGET = "env(DATABASE_URL)"
-
-
-def as_job(deployment: Object) -> Object:
-    """Return a Job that fails at the first failure of any container."""
-    template = deployment["spec"]["template"]
-    template["spec"]["restartPolicy"] = "Never"
-    spec = {"backoffLimit": 0, "template": template}
-    return new("Job", deployment["metadata"]["name"], "batch/v1", spec=spec)
-
-
-def through_component(workload: Object) -> Object:
-    workload["metadata"]["labels"] = {INJECT: "true"}
-    (changed,) = with_component(workload, **image_fields(GATE_IMAGE))
-    return changed
 
 
 def gate_status(namespace: Namespace, app: str) -> Object:

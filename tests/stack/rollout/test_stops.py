@@ -282,6 +282,58 @@ def test_a_refused_login(exit_code, result):
             status.update(restartCount=1, lastState={"terminated": end})
             status["state"]["running"]["startedAt"] = end["finishedAt"]
 
-    run = rollout(snapshot, TIMEOUT, script=script)
+    run = rollout(snapshot, "--timeout=290s", script=script)
     assert run.result == result
     assert run.seconds > 120
+
+
+def refused_job():
+    """Return a stack with the Job `web`, whose gate has just begun to report a refused login."""
+    snapshot = waiting_for_api("postgresql://api:80/shop: wrong password [auth-refused]")
+    job, pod = snapshot.manifest("Deployment", "web"), snapshot.manifest("Pod", "web")
+    job.update(apiVersion="batch/v1", kind="Job", status={"active": 1})
+    owner = {"apiVersion": "batch/v1", "kind": "Job", "name": "web", "controller": True}
+    pod["metadata"]["ownerReferences"] = [owner]
+    pod["status"]["initContainerStatuses"][0]["state"]["running"]["startedAt"] = ago(snapshot, 0)
+    return snapshot
+
+
+def test_a_refused_login_in_a_job():
+    """That gate never restarts. After its longest pause, it has certainly tried again."""
+    run = rollout(refused_job())
+    assert run.result == "lasting-cause"
+    assert 60 + 150 < run.seconds < 260
+
+
+def test_a_job_whose_user_appears_within_the_grace_period():
+    """Several targets that share an account take turns, so one may retry only after 150 s."""
+    snapshot = refused_job()
+    (key,) = (key for key in snapshot.logs if key.endswith("/precheck"))
+
+    def script(elapsed):
+        if elapsed > 59 + 150:
+            snapshot.logs[key] = "2026-12-25T03:03:30Z ready: postgresql://api:80/shop\n"
+        if elapsed > 300:
+            condition = {"type": "Complete", "status": "True"}
+            snapshot.manifest("Job", "web")["status"] = {"conditions": [condition]}
+
+    assert rollout(snapshot, script=script).result == "up"
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"args": ["--timeout=5m", "postgresql://api:80/shop"]},
+        {"args": ["--interval=5m", "postgresql://api:80/shop"]},
+        {"args": ["postgresql://api:80/shop#timeout=5m"]},
+        {"args": ["postgresql://api:80/shop#interval=5m"]},
+        {"args": ["--from=/unknown"]},
+        {"env": [{"name": "PRECHECK_TIMEOUT", "value": "5m"}]},
+    ],
+    ids=str,
+)
+def test_a_refused_login_in_a_job_with_other_timing(change):
+    """After a timeout, a new pod reads the corrected Secret. An interval delays the next login."""
+    snapshot = refused_job()
+    snapshot.manifest("Pod", "web")["spec"]["initContainers"][0].update(change)
+    assert rollout(snapshot, "--timeout=290s").result == "timeout"

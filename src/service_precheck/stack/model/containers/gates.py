@@ -41,8 +41,15 @@ from service_precheck.targets.auto import REQUIRED, merged
 from service_precheck.targets.building.options import read_options
 from service_precheck.targets.building.own_errors import errors_in
 from service_precheck.targets.building.variables import Variables
-from service_precheck.targets.common_options import ON_TIMEOUT, OPTIONAL, TIMEOUT
+from service_precheck.targets.common_options import (
+    ATTEMPT_TIMEOUT,
+    INTERVAL,
+    ON_TIMEOUT,
+    OPTIONAL,
+    TIMEOUT,
+)
 from service_precheck.targets.groups import AUTO, Node, is_auto, leaves
+from service_precheck.targets.option import AnyOption
 from service_precheck.targets.options.schema import MIGRATION_DIR
 from service_precheck.targets.quoting import for_display
 from service_precheck.targets.syntax.reader import read_template
@@ -67,6 +74,8 @@ _OPTIONS = re.compile(r"#[^,]*")
 _NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
 # These options decide whether a gate blocks. They need no credentials.
 _ABOUT_WAITING = (OPTIONAL.name, TIMEOUT.name, ON_TIMEOUT.name)
+# These options of a gate or a target end its attempts, or may delay the next one.
+_TIMING = (TIMEOUT, ATTEMPT_TIMEOUT, INTERVAL)
 
 # The text of a target, and its place.
 _Entry = tuple[str, str]
@@ -84,6 +93,7 @@ class GateCall:
     `auto` has the options of this target, which is not among `targets`, or is None without it.
     `folders` contains the paths that must exist when the gate starts, as far as they are known.
     `is_complete` is False if the gate has a target, or a list of targets, that we cannot read.
+    `has_default_timing` is True if the gate certainly retries forever, with the default pauses.
     """
 
     options: dict[str, object]
@@ -96,6 +106,7 @@ class GateCall:
     auto: Target | None = None
     folders: tuple[str, ...] = ()
     is_complete: bool = False
+    has_default_timing: bool = False
 
     @property
     def leaves(self) -> list[Target]:
@@ -323,7 +334,17 @@ class _Reader:
             auto,
             folders,
             is_complete=self._has_all_entries and not (incomplete or skipped),
+            has_default_timing=self._has_all_entries and not any(map(self._sets, _TIMING)),
         )
+
+    def _sets(self, option: AnyOption) -> bool:
+        """Return True if an argument, a variable or any target sets an option."""
+        if (
+            self._parsed.options.get(option.name)
+            or variable(option) in self._container.declarations
+        ):
+            return True
+        return any(f"#{option.name}=" in text for text, _ in self._entries)
 
     def _written(self, nodes: Iterable[Node]) -> tuple[Node, ...]:
         """Leave out `auto`, and the assumed ports of `env(DB_HOST)` that its Service lacks."""

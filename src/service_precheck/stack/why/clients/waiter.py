@@ -3,9 +3,11 @@
 from dataclasses import dataclass
 
 from service_precheck.core.causes import Cause
+from service_precheck.engine.schedule import RESTART_TIMES
 from service_precheck.kubernetes.masking import without_values
+from service_precheck.stack.model.containers.gates import gate
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.steps import Advice, Diagnosis
+from service_precheck.stack.why.answer.steps import Advice, Diagnosis, is_job
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.targets.groups import Group, GroupKind, Node
@@ -17,6 +19,8 @@ from .causes import meaning
 _EAGER_SECONDS = 300
 _SHORT_PAUSE = 5
 _LONG_PAUSE = 35
+# The longest pause after a refused login, and some time for the next attempt.
+_REFUSED_PAUSE = RESTART_TIMES[-1] + 15
 # A program may take this many seconds to exit after its last attempt.
 EXIT_SECONDS = 2
 
@@ -50,6 +54,20 @@ class LiveWaiter:
         if now - started < _EAGER_SECONDS:
             return time <= now - _SHORT_PAUSE
         return time <= now - _LONG_PAUSE
+
+    def refused_at(self) -> float:
+        """Return a time since which a server has certainly refused the login of this gate.
+
+        A gate reads a corrected Secret only when it starts, so only a restart proves that the
+        refusal has lasted. But in a Job, it never restarts, and each of its attempts counts.
+        """
+        started = self.container.running_since
+        if not started:
+            return self.container.ended
+        call = gate(self.container.resolved(self.cluster.stack))
+        if is_job(self.workload) and call.has_default_timing:
+            return max(started, self.cluster.now - _REFUSED_PAUSE)
+        return started
 
     def blame(self, kind: CauseKind, sentence: str, command: str, advice: Advice = "") -> Diagnosis:
         """Return a diagnosis that names the container's workload as the object to correct."""

@@ -194,15 +194,12 @@ class Dependencies:
         return steps
 
     def _refusal(self, target: Target, refusal: Diagnosis) -> Step:
-        """Return the step to a refused login. Without a gate, the application would crash there.
-
-        The log does not show when the gate has last tried, but that was after its last start.
-        """
+        """Return the step to a refused login. Without a gate, the application would crash there."""
         refusal = with_password_source(self._waiter, target, refusal)
         if not self._container.is_gate or refusal.kind is CauseKind.STARTING:
             return self._step(target, refusal)
-        tried = self._container.running_since or self._container.ended
-        return self._step(target, refusal.with_outlook(Outlook.LASTING)).as_of(tried)
+        step = self._step(target, refusal.with_outlook(Outlook.LASTING))
+        return step.as_of(self._waiter.refused_at())
 
     def _with_service_name(self, target: Target) -> Target:
         # A log may show only the address of a Service.
