@@ -84,6 +84,19 @@ def test_an_at_sign_that_only_some_drivers_accept(url: str) -> None:
     assert "write %40" in target.notes[0]
 
 
+@pytest.mark.parametrize("password", [" ", " a", "a ", "a b"])
+@pytest.mark.parametrize(
+    ("scheme", "has_note"),
+    [("postgresql", True), ("postgres", True), ("postgresql+psycopg", False)],
+)
+def test_a_space(scheme, has_note, password):
+    """SQLAlchemy keeps it. libpq drops it at the ends of a password, and rejects it elsewhere."""
+    target = read(f"{scheme}://app:{password}@db/shop")
+    assert target.password.reveal() == password
+    assert ["write %20" in note for note in target.notes] == [True] * has_note
+    assert not read(f"{scheme}://app:{password.replace(' ', '%20')}@db/shop").notes
+
+
 @pytest.mark.parametrize("scheme", ["kafka", "etcd", "cassandra", "amqp", "postgresql", "http"])
 def test_a_login_for_each_host(scheme: str) -> None:
     """The first host must not vanish in the password. With %40, such a password is possible."""
@@ -198,7 +211,8 @@ def test_the_gate_reads_the_password_that_the_drivers_read(
     assert (target.host, target.password.reveal()) == (theirs.host, theirs.password)
     with suppress(ProgrammingError):
         # libpq stops at a slash. It then finds no password, and fails at the invalid port.
-        assert conninfo_to_dict(url).get("password", password) == password
+        if conninfo_to_dict(url).get("password", password) != password:
+            assert "write %20" in target.notes[0]
 
 
 @pytest.mark.slow

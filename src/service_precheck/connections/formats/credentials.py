@@ -170,6 +170,10 @@ def notes(userinfo: str, kind: Kind) -> tuple[str, ...]:
         # Those of Go and Node read it as the gate does.
         drivers = "libpq and SQLAlchemy end" if kind.scheme == "postgresql" else "SQLAlchemy ends"
         return (f"{drivers} the password at its first @; write %40 in a password",)
+    may_be_for_libpq = kind.scheme == "postgresql" and kind.format is not Format.JDBC
+    if may_be_for_libpq and not _is_for_sqlalchemy(kind) and " " in userinfo:
+        # SQLAlchemy keeps it, as the gate does.
+        return ("libpq drops or rejects a space in the credentials; remove it, or write %20",)
     if kind.service == "mongodb" and "+" in userinfo:
         # Percent-encoding gives a + no special meaning.
         return (
