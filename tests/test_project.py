@@ -258,6 +258,7 @@ MAKE = """#!/bin/sh
 SUITE = """
 import os, pathlib, pytest
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("name", ["steady", "flaky"])
 def test(name):
     with open("runs", "a") as runs:
@@ -277,6 +278,9 @@ def test(name):
         ("test", "1", "steady flaky", False),
         ("slow", "1", "steady flaky flaky", True),
         ("slow", "2", "steady flaky flaky", False),
+        ("image", "2", "steady flaky flaky", False),
+        ("cluster", "1", "steady flaky flaky", True),
+        ("cluster", "2", "steady flaky flaky", False),
     ],
 )
 def test_ci_repeats_failed_tests_alone(
@@ -290,9 +294,10 @@ def test_ci_repeats_failed_tests_alone(
     (tmp_path / "runs").touch()
     env = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     env |= {"TARGET": target, "FAILURES": failures, "PYTHON": sys.executable}
-    ran = subprocess.run([tmp_path / ".ci/run"], env=env, capture_output=True, text=True)
+    command = [tmp_path / ".ci/run", *(["cluster", "image"] if target == "cluster" else [])]
+    ran = subprocess.run(command, env=env, capture_output=True, text=True)
     assert (ran.returncode == 0) is passes, ran
-    assert ("make test SUITE=cluster ARGS=-m smoke: status 0" in ran.stdout) is passes
+    assert ("make test SUITE=image ARGS=-m smoke: status 0" in ran.stdout) is passes
     assert (tmp_path / "runs").read_text().split() == runs.split()
     is_named = "needed a second try: test_it.py::test[flaky]" in ran.stdout
     assert is_named is (runs.count("flaky") == 2)

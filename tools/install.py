@@ -10,7 +10,7 @@ is quick if nothing is missing.
 | `services` | databases, caches, message queues and migration tools                        |
 | `rust`     | sqlx, which no smoke test needs                                              |
 | `cluster`  | Kubernetes, containerd, Helm, kustomize and images                           |
-| `go`       | the parts of these sets that take the longest to build                       |
+| `go`       | the parts of `base` and `services` that take long to compile                 |
 | `image`    | registries and container tools, also for `make release-dry-run`              |
 | `docker`   | Docker, Compose, and the files of base images                                |
 """
@@ -106,16 +106,12 @@ def policy() -> None:
 
 
 def go() -> None:
-    """Build the servers that are written in Go, in the order in which CI needs them."""
+    """Build the servers of the sets `base` and `services` that are written in Go."""
     golang.coredns()
     golang.etcd()
     golang.migrate()
     golang.goose()
     golang.nats()
-    golang.compose()
-    golang.containerd()
-    golang.flux()
-    golang.miniflux()
 
 
 def image() -> None:

@@ -40,6 +40,7 @@ jobs:
           path: ~/.cache/service-precheck
           key: servers-${{ hashFiles('tools/servers/**', 'tools/cluster/**') }}
       - run: .ci/run
+      - run: .ci/run docker cluster
 
   pythons:
     runs-on: ubuntu-latest
