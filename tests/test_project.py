@@ -294,7 +294,10 @@ def test_ci_repeats_failed_tests_alone(
     (tmp_path / "runs").touch()
     env = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     env |= {"TARGET": target, "FAILURES": failures, "PYTHON": sys.executable}
-    command = [tmp_path / ".ci/run", *(["cluster", "image"] if target == "cluster" else [])]
+    command = [tmp_path / ".ci/run"]
+    if target == "cluster":
+        # This suite runs only if it is named.
+        command += ["cluster", "image"]
     ran = subprocess.run(command, env=env, capture_output=True, text=True)
     assert (ran.returncode == 0) is passes, ran
     assert ("make test SUITE=image ARGS=-m smoke: status 0" in ran.stdout) is passes

@@ -158,7 +158,9 @@ def test_publishing_needs_an_environment() -> None:
 @pytest.mark.smoke
 def test_github_runs_both_levels() -> None:
     """GitHub runs `.ci/run` for each change, and all suites every night."""
-    assert "run: .ci/run\n" in (ROOT / ".github/workflows/ci.yml").read_text()
+    for_each_change = (ROOT / ".github/workflows/ci.yml").read_text()
+    assert "run: .ci/run\n" in for_each_change
+    assert "run: .ci/run docker cluster\n" in for_each_change
     nightly = (ROOT / ".github/workflows/nightly.yml").read_text()
     assert "schedule:" in nightly
     assert "run: make --keep-going test-all\n" in nightly
