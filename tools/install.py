@@ -15,7 +15,6 @@ is quick if nothing is missing.
 | `docker`   | Docker, Compose, and the files of base images                                |
 """
 
-import os
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -146,6 +145,4 @@ if __name__ == "__main__":
         for name in sys.argv[1:]:
             SETS[name]()
     except (OSError, subprocess.CalledProcessError) as error:
-        print("could not install all servers:", error, file=sys.stderr)
-        if os.environ.get("CI") == "true":
-            sys.exit(1)
+        sys.exit(f"could not install all servers: {error}")

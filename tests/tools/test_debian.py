@@ -1,5 +1,9 @@
 """The installation of packages from Debian."""
 
+import fcntl
+import os
+import subprocess
+import sys
 from pathlib import Path
 from threading import Event, Thread
 
@@ -30,3 +34,28 @@ def test_two_installations_at_the_same_time(
     first_ended.set()
     thread.join(30)
     assert list(tmp_path.iterdir()) == []
+
+
+def test_it_waits_for_the_lists(tmp_path: Path) -> None:
+    """`apt-get update` would fail at once while another one runs."""
+    path = tmp_path / "lock"
+    script = f"from tools.servers import debian as d; d.LISTS_LOCK = d.Path('{path}'); print()"
+    command = [sys.executable, "-u", "-c", f"{script}; d._wait_for_lists()"]
+    with path.open("w") as lock:
+        fcntl.lockf(lock, fcntl.LOCK_EX)
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as waiting:
+            waiting.stdout.readline()
+            with pytest.raises(subprocess.TimeoutExpired):
+                waiting.wait(0.5)
+            fcntl.lockf(lock, fcntl.LOCK_UN)
+            assert waiting.wait(30) == 0
+
+
+def test_a_failed_installation(tmp_path: Path) -> None:
+    """The status shows the failure, also outside CI."""
+    (tmp_path / "micromamba").symlink_to("/bin/false")
+    variables = {"PATH": f"{tmp_path}:{os.defpath}", "HOME": str(tmp_path)}
+    command = [sys.executable, "-m", "tools.install", "python"]
+    done = subprocess.run(command, env=variables, capture_output=True, text=True)
+    assert done.returncode == 1
+    assert "could not install all servers" in done.stderr

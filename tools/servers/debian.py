@@ -143,6 +143,9 @@ UNITS = {
     "unbound": "unbound.service",
 }
 POLICY = Path("/usr/sbin/policy-rc.d")
+LISTS_LOCK = Path("/var/lib/apt/lists/lock")
+# A new machine may be installing its updates.
+LOCK_SECONDS = 600
 
 
 def install(packages: Sequence[str]) -> None:
@@ -162,11 +165,19 @@ def install(packages: Sequence[str]) -> None:
     print("installing:", *missing, flush=True)
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive", "NEEDRESTART_SUSPEND": "1"}
     with _no_service_starts():
+        _wait_for_lists()
         subprocess.run(["apt-get", "-qq", "update"], env=environment, check=True)
         subprocess.run(
             # With --no-remove, this fails instead of removing other packages.
             [
-                *("apt-get", "-qq", "install", "--yes"),
+                *(
+                    "apt-get",
+                    "-qq",
+                    "install",
+                    "--yes",
+                    "-o",
+                    f"DPkg::Lock::Timeout={LOCK_SECONDS}",
+                ),
                 *("--no-install-recommends", "--no-remove"),
                 *missing,
             ],
@@ -178,6 +189,12 @@ def install(packages: Sequence[str]) -> None:
     units = [unit for package in missing for unit in UNITS.get(package, "").split()]
     if units and shutil.which("systemctl"):
         subprocess.run(["systemctl", "--quiet", "disable", *units], check=True)
+
+
+def _wait_for_lists() -> None:
+    """Wait until no other apt updates its lists. `DPkg::Lock::Timeout` does not cover that lock."""
+    with LISTS_LOCK.open("a") as lock:
+        fcntl.lockf(lock, fcntl.LOCK_EX)
 
 
 def _missing(wanted: Sequence[str]) -> list[str]:
