@@ -36,7 +36,8 @@ FROM = Option(
 ENV_FILE = Option(
     "env-file",
     PATH,
-    "set the variables in this dotenv file, unless they are set already",
+    "set the variables in this dotenv file, for a command that loads no such file itself; "
+    "otherwise, write the target auto#file=PATH",
     many=True,
 )
 GATE_OPTIONS = (

@@ -3,16 +3,18 @@
 Discovery starts only here: for a whole `env(NAME)` in `parse_all`, and for `auto` in `expanded`.
 
 This does not use the network. It reads no files, except those that options name, and the pod's own
-namespace for `kube://pod#all`. The advice for an invalid target depends on whether it is a file.
+namespace for `kube://pod#all`. Some advice depends on whether a file exists.
 """
 
+import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 
+from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.auto.ports import with_protocols
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
-from service_precheck.core.file_settings import NO_FILES, FileSettings
+from service_precheck.core.file_settings import DOTENV, NO_FILES, FileSettings
 from service_precheck.system.environment import HAS_UNIX_SOCKETS
 from service_precheck.targets import app_image
 from service_precheck.targets.building.tree import Builder, Validate
@@ -110,11 +112,25 @@ def names_files(text: str) -> bool:
 
 def _read_files(texts: list[str], builder: Builder) -> FileSettings:
     """Return the settings of `auto#file=`, which the other targets may use. Raises UsageError."""
+    environment, paths, files = (
+        builder.variables.environment,
+        _named_files(texts, builder),
+        NO_FILES,
+    )
+    if paths:
+        from service_precheck.auto.files import read_files  # noqa: PLC0415 it loads libraries
+
+        files = read_files(paths, environment)
+    is_named = environment.get(variable(ENV_FILE)) or DOTENV in map(os.path.basename, paths)
+    omits_dotenv = not is_named and os.path.isfile(DOTENV)
+    return FileSettings(files.values, files.variants, omits_dotenv=omits_dotenv)
+
+
+def _named_files(texts: list[str], builder: Builder) -> tuple[str, ...]:
     naming = list(filter(names_files, texts))
     if not naming:
-        return NO_FILES
-    from service_precheck.auto.files import read_files  # noqa: PLC0415 only auto needs them
-    from service_precheck.targets.auto import FILE, merged  # noqa: PLC0415
+        return ()
+    from service_precheck.targets.auto import FILE, merged  # noqa: PLC0415 only auto needs it
 
     nodes = []
     for text in naming:
@@ -122,7 +138,7 @@ def _read_files(texts: list[str], builder: Builder) -> FileSettings:
         with suppress(UsageError):
             node = _read(text, builder)
             nodes.append(with_files(node) if builder.probed else node)
-    return read_files(merged(nodes)[FILE], builder.variables.environment)
+    return merged(nodes)[FILE]
 
 
 def expanded(root: Group, environment: Mapping[str, str], *, is_monitor: bool = False) -> Group:

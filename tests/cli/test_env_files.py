@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -128,17 +129,76 @@ def test_explain_names_an_override(real):
 @pytest.mark.parametrize("subcommand", ["check", "explain"])
 @pytest.mark.parametrize("target", ["auto", "auto#required"])
 def test_the_advice(subcommand, target):
-    """The gate never loads `.env` unasked. It shows the flag, unless the user has written it."""
+    """The gate never loads `.env` unasked. It shows the target that passes nothing to a command."""
 
     def output(*options):
         done = call(subcommand, target, *options)
         return done.stdout + done.stderr
 
-    assert "--env-file" not in output()
+    assert ".env" not in output()
     Path(".env").write_text("REDIS_HOST=unasked")
-    assert "add --env-file .env" in output()
+    assert "add the target auto#file=.env" in output()
+    assert "--env-file" not in output()
     assert "unasked" not in output()
-    assert "--env-file" not in output(f"--env-file={os.devnull}")
+    assert ".env" not in output(f"--env-file={os.devnull}")
+
+
+@pytest.mark.parametrize(
+    "arguments", [["env(DATABASE_URL)"], ["redis://kv#password-env=PW"], ["--dotenv"]]
+)
+def test_the_advice_in_other_errors(arguments):
+    """No hint leads to `--env-file`."""
+    Path(".env").touch()
+    done = call("check", *arguments)
+    assert "auto#file=.env" in done.stderr
+    assert "--env-file" not in done.stderr
+
+
+@pytest.mark.parametrize("target", ["auto", "env(REDIS_HOST)", "auto#file=other.env"])
+def test_the_advice_for_a_missing_password(target):
+    """The application may have its host in a variable, and load its login from `.env`."""
+    with Server(answer(b"\r\n", b"-NOAUTH Authentication required.\r\n")) as server:
+
+        def output(*targets):
+            done = call("check", target, *targets, env={"REDIS_HOST": server.address})
+            assert "there is no password" in done.stdout
+            return done.stdout
+
+        Path("other.env").touch()
+        assert "auto#file=.env" not in output()
+        Path(".env").touch()
+        assert "auto#file=.env" in output()
+        assert "auto#file=.env" not in output("auto#file=./.env")
+
+
+@pytest.mark.slow
+def test_the_advice_leaves_the_command_its_own_files():
+    """Tests that load `.env.test` must not get the development database from `.env`."""
+    Path(".env").write_text("DATABASE_URL=sqlite:///development.db")
+    (advice,) = re.findall(r"add the target (\S+)", run("--", *SHOW).stderr)
+    assert "DATABASE_URL" not in json.loads(run(advice, "--", *SHOW).stdout)
+
+
+@pytest.mark.parametrize(
+    ("other", "warns"),
+    [
+        *((name, True) for name in (".env.test", ".env.local", ".env.testing", ".env.test.local")),
+        *((name, True) for name in ("phpunit.xml", "phpunit.xml.dist", "phpunit.dist.xml")),
+        *((name, False) for name in (".env.example", ".env.test.sample", ".env.dist", ".envrc")),
+    ],
+)
+@pytest.mark.parametrize("folder", ["", "api/"])
+def test_a_file_that_the_variables_outrank(other, warns, folder):
+    """The warning names that file and the way out, unless the user has named it, too."""
+    Path("api").mkdir()
+    Path(f"{folder}.env").touch()
+    Path(folder, other).touch()
+    arguments = ("explain", "localhost", f"--env-file={folder}.env")
+    warning = call(*arguments).stderr
+    assert bool(warning) == warns
+    assert (f"outrank {folder}{other};" in warning) == warns
+    assert (f"auto#file={folder}.env " in warning) == warns
+    assert not call(*arguments, f"--env-file=./{folder}{other}").stderr
 
 
 @pytest.mark.parametrize("saved", [way for way in SAVED if way != "empty lines"])

@@ -1,12 +1,10 @@
 """Replace `auto` with the servers in this process's settings. `discovery` does the guessing."""
 
-import os
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.core.errors import InvalidInput, UsageError
-from service_precheck.core.file_settings import NO_FILES
+from service_precheck.core.file_settings import NO_FILES, READ_DOTENV
 from service_precheck.core.runtime import Runtime
 from service_precheck.net.dns.config import Files
 from service_precheck.system.environment import detect_runtime
@@ -58,20 +56,20 @@ def discover_here(
         # After a rotation, each replica would keep sending the old password.
         spares_accounts=is_monitor and not auto.has(LOGIN),
     )
-    advice, has_other = _way_to_settings(root, environment), not all(map(is_auto, root.members))
+    advice, has_other = _way_to_settings(root), not all(map(is_auto, root.members))
     errors = errors_in(found, auto, advice, has_other_targets=has_other)
     skipped = skipped_errors(found, auto, advice, has_other_targets=has_other)
     return Findings(found, errors, skipped, advice)
 
 
-def _way_to_settings(root: Group, environment: Mapping[str, str]) -> str:
+def _way_to_settings(root: Group) -> str:
     """Return the advice if `auto` finds no server."""
     if root.files.variants:
         return "profiles and later documents do not count, so name the servers as targets"
+    if root.files.omits_dotenv:
+        return READ_DOTENV
     if merged(root.members)[FILE]:
         return "name the servers as targets"
-    if os.path.exists(".env") and not environment.get(variable(ENV_FILE)):
-        return "to load this folder's .env, add --env-file .env"
     return "name the servers as targets, or add their file with auto#file=PATH"
 
 

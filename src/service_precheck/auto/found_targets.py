@@ -137,13 +137,14 @@ def _built(
 
 def _without_password(guess: Guess, mentions: Mentions) -> Node:
     """Return the targets for a server to which the settings have no login."""
-    setting, values = guess.settings[0], mentions.index.settings.values
+    setting, settings = guess.settings[0], mentions.index.settings
     try:
         server = mentions.server_in(key_named(setting))
     except Skip, UsageError:
-        no_login = warnings.unreadable(setting, values[setting])
+        no_login = warnings.unreadable(setting, settings.values[setting])
         return login_targets.without_login(guess.addresses, no_login)
-    return login_targets.without_password(server._replace(addresses=guess.addresses), values)
+    server = server._replace(addresses=guess.addresses)
+    return login_targets.without_password(server, settings.values, settings.files)
 
 
 def _with_login(server: Server, settings: Settings) -> Node:

@@ -28,6 +28,7 @@ from service_precheck.connections.connection import Connection, Failover, Remedy
 from service_precheck.connections.demands import Demands, Tls
 from service_precheck.connections.hosts import Host
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
+from service_precheck.core.file_settings import FileSettings
 from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.discovery.for_variable import address_for, server_named
 from service_precheck.discovery.logins.connection import Server, has_login, with_tls_doubt
@@ -250,10 +251,10 @@ def for_server(
         case LogIn():
             no_login = None
             if not any(map(has_login, server.connections)):
-                no_login = warnings.without_credentials(server, variables.values)
+                no_login = warnings.without_credentials(server, variables.values, variables.files)
             return _logging_in(server, alternatives, request, validate, no_login)
         case CheckAnswer():
-            return without_password(server, variables.values, common)
+            return without_password(server, variables.values, variables.files, common)
         case Withhold(reason):
             no_login = warnings.in_doubt(server, reason)
             return only_answering(server, no_login, common)
@@ -421,7 +422,9 @@ def only_answering(server: Server, no_login: NoLogin, given: Given = ()) -> Node
     return without_login(server.addresses, no_login, given, server.connections[0].sources.address)
 
 
-def without_password(server: Server, values: Mapping[str, str], given: Given = ()) -> Node:
+def without_password(
+    server: Server, values: Mapping[str, str], files: FileSettings, given: Given = ()
+) -> Node:
     """Return anonymous targets for a server whose settings have no password, but may demand TLS."""
     connection = server.connections[0]
     is_certain = not (server.tls_doubt or connection.unsupported)
@@ -439,7 +442,7 @@ def without_password(server: Server, values: Mapping[str, str], given: Given = (
         )
         return target.replace(inference=inference).with_default(INSECURE, requires_tls)
 
-    no_login = warnings.without_credentials(server, values)
+    no_login = warnings.without_credentials(server, values, files)
     return map_leaves(only_answering(server, no_login, given), finished)
 
 

@@ -9,6 +9,7 @@ from service_precheck.connections import dialects
 from service_precheck.connections.connection import Remedy, Unsupported
 from service_precheck.connections.demands import Tls
 from service_precheck.connections.kinds import Format, is_dialect, kind_of
+from service_precheck.core.file_settings import READ_DOTENV, FileSettings
 from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.discovery.logins.connection import Server
 from service_precheck.discovery.logins.credentials import LOGIN_RULES
@@ -65,8 +66,8 @@ def unreadable(setting: str, value: str) -> NoLogin:
     return explained(f"only the address in {name} is readable", advice)
 
 
-def without_credentials(server: Server, values: Mapping[str, str]) -> NoLogin:
-    """Explain a server for which the gate has found no password in the settings `values`."""
+def without_credentials(server: Server, values: Mapping[str, str], files: FileSettings) -> NoLogin:
+    """Explain a server without a password in the settings `values`, which include the `files`."""
     connection, setting = server.connections[0], shown(server.setting)
     # A check of the port cannot show whether the server requires a login.
     is_certain = _checks_only_port(server) and _has_any_password(server, values)
@@ -81,6 +82,8 @@ def without_credentials(server: Server, values: Mapping[str, str]) -> NoLogin:
     lacks_user = not connection.user and (rules is None or rules.needs_user)
     target = f"env({setting}){_WHOLE_LOGIN if lacks_user else _REMEDIES[Remedy.PASSWORD]}"
     advice = f"to log in, write {target if can_be_named(server.setting) else _whole(server)}"
+    if files.omits_dotenv and not connection.sources.empty_password:
+        advice = f"{READ_DOTENV}; otherwise, {advice}"
     return explained(reason, advice, is_certain=is_certain)
 
 

@@ -1,19 +1,28 @@
 """`--env-file`: set variables for the gate, its probes and its command."""
 
 import os
+import re
 from collections.abc import Mapping, Sequence
 
 from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.core.file_settings import INCOMPLETE, Incomplete
+from service_precheck.core.text import listed
 from service_precheck.formats import dotenv
 from service_precheck.formats.text import InvalidText
 from service_precheck.system.environment import command_name
 from service_precheck.targets.input_files import MAX_SETTINGS_BYTES, read_input
 from service_precheck.targets.masking import mask
+from service_precheck.targets.spelling import quoted
 
 from .printing import print_error, wrapped_for_terminal
 
 OPTION = "--env-file"
+# Frameworks and test runners prefer these files to `.env`, but not to a real variable.
+_PREFERRED_FILE = r"\.env\..+|phpunit(\.dist)?\.xml(\.dist)?"
+# No program loads these templates, copies and encrypted files.
+_UNUSED_FILE = (
+    r"\.env.*\.(example|sample|template|tmpl|tpl|dist|schema|bak|backup|old|orig|sw.|enc)"
+)
 
 
 def load(
@@ -36,6 +45,7 @@ def load(
         except InvalidText as error:
             error.correction += "; for other formats, write auto#file=PATH"
             raise error.in_file(mask(path), OPTION) from None
+    _warn_about_outranked(paths)
     # The option's own variable keeps the advice from proposing it again.
     result = {**loaded, **environment, variable(ENV_FILE): paths[-1]}
     for name, value in loaded.items():
@@ -49,5 +59,29 @@ def load(
     return result
 
 
-def _note(text: str) -> None:
-    print_error(wrapped_for_terminal(f"{command_name()}: note: {text}\n"))
+def _warn_about_outranked(paths: Sequence[str]) -> None:
+    """Warn if a command would ignore a file such as `.env.test`, and so use the wrong database."""
+    named = set(map(os.path.normpath, paths))
+    folders = dict.fromkeys(map(os.path.dirname, paths))
+    found = (other for folder in folders for other in _preferred_files(folder))
+    if outranked := [mask(other) for other in found if os.path.normpath(other) not in named]:
+        problem = f"a command gets the values of {OPTION}, which outrank {listed(outranked)}"
+        target = "auto" + "".join(f"#file={quoted(mask(path))}" for path in paths)
+        advice = f"if it loads such files itself, write the target {target} instead"
+        _note(f"{problem}; {advice}", "warning")
+
+
+def _preferred_files(folder: str) -> list[str]:
+    try:
+        names = sorted(os.listdir(folder or os.curdir))
+    except OSError:
+        return []
+    return [
+        os.path.join(folder, name)
+        for name in names
+        if re.fullmatch(_PREFERRED_FILE, name) and not re.fullmatch(_UNUSED_FILE, name)
+    ]
+
+
+def _note(text: str, label: str = "note") -> None:
+    print_error(wrapped_for_terminal(f"{command_name()}: {label}: {text}\n"))

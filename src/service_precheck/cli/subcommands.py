@@ -12,6 +12,8 @@ IN_EXTRA_CLI = ("completion", "graph", "lint", "rollout", "why")
 _OVERVIEW = """\
 Wait until the servers in your application's variables work, then start it:
   precheck -- my-app
+Also read the servers from a file:
+  precheck auto#file=.env -- my-app
 Also require something more, such as a migration:
   precheck auto 'env(DATABASE_URL)#column=orders.note' -- my-app
 
@@ -23,7 +25,6 @@ common options:
   -v, --verbose           show every attempt
   -q, --quiet             show only failures
   -o, --output FORMAT     show the progress as plain, json or live
-  --env-file PATH         set the variables in this dotenv file
 
 subcommands:
 {subcommands}

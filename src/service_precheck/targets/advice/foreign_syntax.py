@@ -75,7 +75,7 @@ _FOREIGN_OPTIONS = {
     "--expect-body-json": "write 'URL#json=status:UP'",
     "-u -U --user --username --password": "write 'URL#user=NAME#password-env=VARIABLE'",
     "-e --env": "write 'env(DATABASE_URL)' to use the URL in a variable, or auto to search all",
-    "--dotenv": "write --env-file .env",
+    "--dotenv": "write the target auto#file=.env",
     "--any": "write 'any(TARGET, TARGET)'",
     "--once": "write precheck check TARGET..., which probes each target once",
     "--login": "remove it; auto logs in by default",
