@@ -63,6 +63,7 @@ SERVICES = (
     "maven",
     "mmdebstrap",
     "mosquitto",
+    "mosquitto-clients",
     "nats-server",
     "openssh-server",
     "pgbouncer",

@@ -126,6 +126,11 @@ def _built(
         return [(guess, login_targets.without_login(guess.addresses, warnings.NOT_REQUESTED))]
     if not logins:
         return [(guess, _without_password(guess, mentions))]
+    server = logins[0][1]
+    if server.connections[0].scheme in ("mqtt", "mqtts"):
+        return [
+            (guess, login_targets.without_login(guess.addresses, warnings.sparing_session(server)))
+        ]
     if not spares_accounts:
         return [(share, _with_login(server, settings)) for share, server in logins]
     return [

@@ -56,6 +56,12 @@ def in_doubt(server: Server, doubt: Unsupported) -> NoLogin:
     return explained(doubt.error.problem, advice, is_certain=True)
 
 
+def sparing_session(server: Server) -> NoLogin:
+    """Explain why an MQTT broker gets no login."""
+    reason = "an MQTT broker may then disconnect the application"
+    return explained(reason, f"with a user of its own, write {_whole(server)}", is_certain=True)
+
+
 def unreadable(setting: str, value: str) -> NoLogin:
     """Explain a setting in which the gate can read only the addresses."""
     name = shown(setting)

@@ -2,6 +2,7 @@
 
 import re
 import signal
+import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -10,13 +11,15 @@ import pytest
 from paho.mqtt.client import Client
 from paho.mqtt.enums import CallbackAPIVersion
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with, single, verdict_on
 from harness.brokers import PASSWORD, USER, Mosquitto
 from harness.facts import check_version
 from harness.fixtures import Enter
 from harness.opening import opened
-from harness.process import Gate
+from harness.process import Gate, need
 from harness.tls import Authority
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.system import clock
 
 
 @contextmanager
@@ -89,7 +92,8 @@ def test_leaves_nothing_behind(tmp_path: Path, enter: Enter, ask: Ask) -> None:
     for _ in range(3):
         assert ask(f"mqtt://{USER}:{PASSWORD}@{broker.place}").ready
     broker.wait_until(lambda: len(set(re.findall(r"DISCONNECT from (\w+)", broker.log))) == 3)
-    assert broker.log.count("No will message specified") == 3
+    broker.wait_until(lambda: broker.log.count("DISCONNECT from") == 6)
+    assert broker.log.count("No will message specified") == 6
     assert works(broker)
     broker.stop()
     sessions = (tmp_path / "mosquitto.db").read_bytes()
@@ -108,6 +112,56 @@ def test_displacement(by_user: str, user: str, survives: bool, tmp_path: Path, a
     with broker, connected(broker.wait_listening()) as client:
         assert ask(f"mqtt://{user}:{PASSWORD}@{broker.place}").ready
         assert publishes(client) == survives
+
+
+@pytest.fixture
+def by_user(tmp_path: Path, enter: Enter) -> Mosquitto:
+    """Return a broker that takes the user's name as the client's ID."""
+    broker = Mosquitto(tmp_path, "use_username_as_clientid true")
+    broker.add_user("sensor")
+    return enter(broker).wait_listening()
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("qos", [1, 2])
+@pytest.mark.parametrize("target", ["auto", "env(MQTT_URL)", "mqtt://app:env(PW)@env(PLACE)"])
+def test_queued_messages_stay(target: str, qos: int, by_user: Mosquitto) -> None:
+    """The application gets the messages that arrived while it was away."""
+
+    def client(program: str, user: str, *more: str, lines: str = "") -> str:
+        login = ("-p", str(by_user.port), "-u", user, "-P", PASSWORD, "-q", str(qos), "-t", "a")
+        command = (need(program, "mosquitto-clients"), *login, *more)
+        return subprocess.run(command, input=lines, capture_output=True, text=True).stdout
+
+    subscriber = ("mosquitto_sub", USER, "-c", "-i", USER)
+    client(*subscriber, "-E")
+    client("mosquitto_pub", "sensor", "-l", lines="1\n2\n3\n4\n5\n")
+    url = f"mqtt://{USER}:{PASSWORD}@{by_user.place}"
+    assert ask_with(target, MQTT_URL=url, PW=PASSWORD, PLACE=by_user.place).ready
+    assert client(*subscriber, "-C", "5", "-W", "30").split() == list("12345")
+
+
+@pytest.mark.parametrize("target", ["auto", "auto#login"])
+def test_auto_sends_no_login(target: str, by_user: Mosquitto) -> None:
+    """A running replica stays connected, and the gate says what it has not checked."""
+    with connected(by_user) as client:
+        verdict = ask_with(target, MQTT_URL=f"mqtt://{USER}:{PASSWORD}@{by_user.place}")
+        assert publishes(client)
+    assert verdict.ready
+    assert "does not log in" in verdict.warning
+
+
+def test_only_one_login_into_a_shared_session(by_user: Mosquitto) -> None:
+    """A monitor does not disconnect its application at each probe."""
+    target, states = single(f"mqtt://{USER}:{PASSWORD}@{by_user.place}", {}), {}
+    survived = []
+    for _ in range(3):
+        with connected(by_user) as client:
+            attempt = Attempt(clock.monotonic() + 30, Shared())
+            attempt.states = states
+            assert "its own user" in verdict_on(target, attempt).warning
+            survived.append(publishes(client))
+    assert survived == [False, True, True]
 
 
 def test_tls(tmp_path: Path, authority: Authority, ask: Ask) -> None:
