@@ -53,9 +53,13 @@ def is_secret_value(name: str, value: str) -> bool:
     userinfos = (url.rpartition("@")[0] for url in value.split("://")[1:])
     if password_start(value) or any(":" in text.partition("/")[0] for text in userinfos):
         return True
+    return bool(value) and not is_path(value) and is_secret(name)
+
+
+def is_path(value: str) -> bool:
+    """Return True for `/run/secrets/db`, but not for a secret in base64 that starts with `/`."""
     folder, slash, _ = value[1:].partition("/")
-    is_path = value.startswith("/") and bool(slash) and folder.isalpha() and folder.islower()
-    return bool(value) and not is_path and is_secret(name)
+    return value.startswith("/") and bool(slash) and folder.isalpha() and folder.islower()
 
 
 def is_probably_secret(name: str) -> bool:

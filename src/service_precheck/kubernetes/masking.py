@@ -4,7 +4,6 @@ Nobody knows which secrets such a text contains. So this masks everything that l
 """
 
 import re
-from collections.abc import Iterable
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.secret_names import LABEL, is_probably_secret
@@ -78,10 +77,8 @@ _DUMP = re.compile(r'(?:map\[|&?\b\w+\.\w+\{|\{\\*")(?:.*[\]}]|.*)')
 _REJECTED_VALUE = re.compile(r"^((?>.*?\bSecret\b).*?(?:Invalid value:|, got) ).*")
 
 
-def masked(line: str, known: Iterable[str] = ()) -> str:
-    """Return a line with `***` in place of the `known` secrets and of probable secrets."""
-    for secret in known:
-        line = line.replace(secret, "***")
+def masked(line: str) -> str:
+    """Return a line with `***` in place of probable secrets."""
     return _FOLLOWING.sub(_following, without_values(line))
 
 

@@ -1,5 +1,7 @@
 """Text from the cluster can neither show a secret nor control the answer."""
 
+from urllib.parse import quote
+
 import pytest
 
 from tests.stack.snapshot import Snapshot
@@ -56,3 +58,76 @@ def test_the_values_of_variables_in_a_log(log: str) -> None:
     for pod in (resource for resource in snapshot.objects if resource["kind"] == "Pod"):
         pod["spec"]["containers"][0]["env"] = env
     assert log.format(DB_PW="***", VALKEY_HOST="sessions") in snapshot.text("web")
+
+
+START, END = "Kq7mWx2RbT", "tulip4rose9"
+PASSWORD = f"{START}/p9&z@{END}"
+
+
+def variable(name, value):
+    return {"env": [{"name": name, "value": value}]}
+
+
+def answer_with(fields, log):
+    """Return both forms of the answer about a container that has crashed."""
+    snapshot = with_log(Snapshot.of("crash-with-last-words"), "", log)
+    for pod in (resource for resource in snapshot.objects if resource["kind"] == "Pod"):
+        pod["spec"]["containers"][0] |= fields
+    return snapshot.text("web") + str(snapshot.document("web"))
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        variable("DB_PASSWORD", PASSWORD),
+        variable("DATABASE_URL", f"postgres://app:{PASSWORD}@db/shop"),
+        variable("DATABASE_URL", f"postgres://app:{quote(PASSWORD, safe='')}@db/shop"),
+        variable("DSN", f"app:{PASSWORD}@tcp(db:3306)/shop"),
+        variable("STORE", f"Host=db;Password='{PASSWORD}';Database=shop"),
+        variable("SETTINGS", f'{{"db": {{"password": "{PASSWORD}"}}}}'),
+        {"args": ["--db-password", f"'{PASSWORD}'"]},
+    ],
+    ids=["variable", "url", "encoded", "go", "dotnet", "json", "argument"],
+)
+@pytest.mark.parametrize(
+    "line",
+    [
+        f"ValueError: Port could not be cast to integer value as '{START}'",
+        f"Error: cannot log in with app and {quote(PASSWORD, safe='')}",
+        f'{{"level":"error","text":"no login with {START}/p9\\u0026z@{END}"}}',
+        f"Error: getaddrinfo ENOTFOUND {END}",
+    ],
+    ids=["start", "percent", "json", "host"],
+)
+def test_a_changed_password_from_the_spec(fields, line):
+    """Programs cut and encode a password that they cannot parse."""
+    answer = answer_with(fields, line)
+    assert "***" in answer
+    assert START not in answer
+    assert END not in answer
+
+
+@pytest.mark.parametrize(
+    ("fields", "word"),
+    [
+        (variable("DB_PASSWORD", "/run/secrets/db"), "/run/secrets/db"),
+        (variable("DATABASE_URL", "postgres://app:$(DB_PW)@db/shop"), "$(DB_PW)"),
+        ({"args": ["sh", "-c", "PGPASSWORD=$DB_PW psql -h db-0.shop"]}, "db-0.shop"),
+        (variable("MAIL_FROM", "no-reply@shop.example"), "no-reply"),
+    ],
+)
+def test_other_values_stay(fields, word):
+    """They often show what is wrong."""
+    assert f"cannot use {word}" in answer_with(fields, f"error: cannot use {word}")
+
+
+def test_a_password_from_the_spec_in_an_event():
+    """An event has no label before it."""
+    snapshot = Snapshot.of("daemonset-lacks-a-host-path")
+    for resource in snapshot.objects:
+        if resource.get("reason") == "FailedMount":
+            resource["message"] = f"mount //app%25{START}@files failed"
+        elif resource["kind"] in ("Pod", "DaemonSet"):
+            spec = resource["spec"].get("template", resource)["spec"]
+            spec["containers"][0] |= variable("SMB_PASS", START)
+    assert "***@files failed" in snapshot.text("shop")

@@ -131,11 +131,6 @@ def test_messages_stay_readable(line: str) -> None:
     assert masked(line) == line
 
 
-def test_known_secrets_are_masked() -> None:
-    """A value from the container's spec is masked even without any sign around it."""
-    assert masked("cannot log in as app/hunter2", ["hunter2"]) == "cannot log in as app/***"
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "piece", ["://", "key", "key ", "a:", '"', "password=\\", "a.", "key_", "/key:", "a.key:1 "]

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.containers.known_secrets import without_known_secrets
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
@@ -170,7 +171,10 @@ class Step:
 
     def __post_init__(self) -> None:
         # Even Kubernetes repeats secrets, such as the options of a mount.
-        object.__setattr__(self, "quotes", tuple(map(without_values, self.quotes)))
+        quotes = self.quotes
+        if isinstance(resource := self.subject.resource, Workload):
+            quotes = tuple(without_known_secrets(quote, resource) for quote in quotes)
+        object.__setattr__(self, "quotes", tuple(map(without_values, quotes)))
 
     def as_of(self, time: float) -> Step:
         """Return the step for evidence from a given time or earlier."""

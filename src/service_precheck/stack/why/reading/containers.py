@@ -4,14 +4,13 @@ Times are in seconds since 1970, and 0 if they are unknown.
 """
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import cached_property
 
 import msgspec
 
-from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.kubernetes.masking import masked
 from service_precheck.stack.model.api.containers import (
     Container,
@@ -23,6 +22,7 @@ from service_precheck.stack.model.api.containers import (
 from service_precheck.stack.model.api.sources import EnvVar
 from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.gates import is_gate
+from service_precheck.stack.model.containers.known_secrets import without_known_secrets
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_container
 from service_precheck.stack.model.objects.base import HOOK
 from service_precheck.stack.model.objects.pods import Pod
@@ -319,14 +319,4 @@ class LiveContainer:
 
     def quoted(self, lines: Iterable[str]) -> tuple[str, ...]:
         """Return lines that the container has printed, without secrets."""
-        secrets = list(_literal_secrets(self.spec))
-        return tuple(masked(line, secrets) for line in lines)
-
-
-def _literal_secrets(spec: Container) -> Iterator[str]:
-    for variable in spec.env:
-        if variable.value is None or not is_probably_secret(variable.name):
-            continue
-        # A path or a URL only shows where a secret is.
-        if len(variable.value) > 5 and not re.match(r"/|\w+://", variable.value):
-            yield variable.value
+        return tuple(masked(without_known_secrets(line, self.pod)) for line in lines)

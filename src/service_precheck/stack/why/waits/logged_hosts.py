@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from service_precheck.core.causes import Cause
 from service_precheck.net.addresses import is_address
+from service_precheck.stack.model.containers.known_secrets import without_known_secrets
 from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.needs.mentions import valid_targets
 from service_precheck.stack.model.objects.networking import Service
@@ -115,7 +116,9 @@ def failures_in(cluster: Cluster, container: LiveContainer, log: str) -> Iterato
 
 def _words(container: LiveContainer, line: str) -> Iterator[_Word]:
     line = line[:MAX_LINE]
-    unresolved = _UNKNOWN_HOST.findall(line) + _awaited(container, line)
+    # A driver takes the rest of a password for the host, if an `@` in it is not encoded.
+    public_line = without_known_secrets(line, container.pod)
+    unresolved = _UNKNOWN_HOST.findall(public_line) + _awaited(container, public_line)
     in_urls = _URL_HOST.findall(line)
     with_plain_ports = _PORT.sub(":", line)
     without_other_names = _NO_HOST.sub(r" \1\2 ", with_plain_ports)
