@@ -1,6 +1,6 @@
 """MySQL blocks an address after 100 connections without a login.
 
-So other schemes slow down at its greeting.
+A plain port finishes the handshake, and other probes slow down at its greeting.
 """
 
 import threading
@@ -19,8 +19,8 @@ from service_precheck.reading import parse_all
 pytestmark = pytest.mark.slow
 
 GREETING = b"\x5a\0\0\0\n5.5.5-10.11.6-MariaDB\0".ljust(94, b"x")
-# On a busy machine, the greeting can take longer than the 100 ms for which a plain port is watched.
-PORT = "{}#settle=5s"
+# This probe has used up the greeting, so it cannot finish the handshake.
+PORT = "tcp://{}#expect=MariaDB"
 
 
 def test_the_gate_slows_down_and_suggests_mysql() -> None:
@@ -47,7 +47,7 @@ def test_the_pauses_grow() -> None:
 def test_one_successful_check_needs_no_advice() -> None:
     """One connection does no harm."""
     with Server(say(GREETING)) as server:
-        done = run(server.address)
+        done = run(PORT.format(server.address))
     assert done.status == 0
     assert "mysql://" not in done.stderr
 

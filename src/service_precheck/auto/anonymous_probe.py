@@ -32,8 +32,8 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.net.stream import MESH_SETTLE_SECONDS, PROXY_HINT, SETTLE_SECONDS, Stream
 from service_precheck.net.unexpected import TLS_RECORDS
+from service_precheck.probing.mysql_port import GREETING_SECONDS, finish_handshake
 from service_precheck.system import clock
-from service_precheck.targets import schemes
 from service_precheck.targets.common_options import ATTEMPT_TIMEOUT
 from service_precheck.targets.handshakes import aborted_handshake_hint
 from service_precheck.targets.options.readiness import SRV
@@ -42,8 +42,6 @@ from service_precheck.targets.target import SECOND_TRY_SECONDS, Target
 
 from .anonymous_targets import over_tls
 
-# MySQL looks up the client's name before it sends its greeting.
-GREETING_SECONDS = 1.0
 # A server of the right kind rejects a client without credentials in one of these ways.
 NEEDS_LOGIN = (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN)
 # A working server may give these replies to a stranger.
@@ -191,13 +189,7 @@ def _check_port(target: Target, attempt: Attempt, seconds: float) -> Verdict:
                 connection.check_stays_open(seconds)
             if _has_received(attempt, _OUTAGE):
                 raise _outage(connection)
-            if aborted_handshake_hint(target, attempt.greetings):
-                # MySQL blocks an address that keeps leaving without a login.
-                mysql = schemes.built_in("mysql")
-                assert mysql
-                assert mysql.finish_handshake
-                mysql.finish_handshake(connection)
-                attempt.greetings.clear()
+            if finish_handshake(target, connection):
                 return requires_login(f"{connection.peer} answers in the protocol of MySQL")
             return ready(f"{connection.peer} accepts connections")
     except NotReady as error:

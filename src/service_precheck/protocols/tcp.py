@@ -1,11 +1,13 @@
 """TCP: does a port accept connections and, if required, send the expected text?
 
 See RFC 9293, and RFC 8305 for the order of addresses. The probe opens a connection, sends only the
-text in `send`, and closes the connection. This costs the server one connection.
+text in `send`, and closes the connection. This costs the server one connection. Only MySQL also
+gets a login that it refuses, because it would otherwise block the address.
 """
 
 import re
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked, invalid
 from service_precheck.core.secrets import keep_secret, printable
@@ -14,7 +16,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect, connect_any
 from service_precheck.net.stream import MESH_SETTLE_SECONDS, Stream
-from service_precheck.probing import hosts
+from service_precheck.probing import hosts, mysql_port
 from service_precheck.targets.option import Option
 from service_precheck.targets.options.readiness import SETTLE
 from service_precheck.targets.query import enclosed
@@ -114,12 +116,15 @@ def _check(target: Target, connection: Stream, attempt: Attempt) -> Verdict:
     if expected := target[EXPECT]:
         return _expect(connection, expected, attempt)
     settle = target[SETTLE]
-    connection.check_stays_open(settle)
+    awaits_greeting = settle is None and not send and target.port == default_port("mysql")
+    connection.check_stays_open(mysql_port.GREETING_SECONDS if awaits_greeting else settle)
     if settle is None and not connection.received and connection.is_intercepted():
         connection.check_stays_open(MESH_SETTLE_SECONDS)
         if not connection.received:
             kept = f"a proxy in this pod kept it open for {seconds(MESH_SETTLE_SECONDS)}"
             return ready(f"{connection.peer} did not refuse a connection: {kept}")
+    if not send:
+        mysql_port.finish_handshake(target, connection)
     return ready(f"{connection.peer} accepts connections")
 
 

@@ -20,6 +20,7 @@ late reply before it logs in again.
 """
 
 import secrets
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 
@@ -124,8 +125,10 @@ def _probe(target: Target, attempt: Attempt) -> Verdict:
 
 def finish_handshake(connection: Stream) -> None:
     """Have a login refused on another probe's connection, so that the server counts no error."""
+    # Connection control delays one name more and more, and each name costs the server memory.
+    minute = int(time.time() // 60)
     with suppress(ServerError, NotReady), Client(connection) as server:
-        log_in_as_unknown_user(server, UNKNOWN_USER)
+        log_in_as_unknown_user(server, f"{UNKNOWN_USER}-{minute}")
 
 
 def _connect(target: Target, attempt: Attempt) -> Stream:

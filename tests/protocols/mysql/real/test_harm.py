@@ -286,3 +286,11 @@ def test_auto_learns_the_protocol(
         attempt.states = states
         assert elsewhere[0].inside(partial(verdict_on, target, attempt)).ready
     unblocked(probe, db)
+
+
+@pytest.mark.parametrize("form", ["{}", "tcp://{}", "tcp://{}#each"])
+def test_a_port_finishes_the_handshake(form: str, probe: Probe, db: MariaDB) -> None:
+    """A monitor or a repeated check of the port does not get the address blocked."""
+    # This is not MySQL's own port, so the default would not wait for a late greeting.
+    assert probe(f"{form.format(db.place)}#settle=3s", 30).ready
+    unblocked(probe, db)
