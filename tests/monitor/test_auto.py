@@ -10,6 +10,7 @@ from service_precheck.engine import session
 from service_precheck.monitor.health import Health, Status
 from service_precheck.monitor.watcher import Watcher
 from service_precheck.reading import expanded, parse_all
+from service_precheck.system import clock
 from service_precheck.targets.groups import leaves
 from tests.discovery.examples import LOGIN, SHOP, variables
 from tests.engine.simulated import DOWN, UP, Simulation
@@ -26,12 +27,15 @@ def root_for(settings, *targets):
 
 def health(settings, verdicts, target="auto"):
     """Return the results after a simulated minute. `verdicts` has those of some hosts."""
-    root = root_for(settings, target)
-    probe = patch.object(session, "probe", lambda found, _: verdicts.get(found.host, UP))
+    return watched(root_for(settings, target), lambda found, _: verdicts.get(found.host, UP), 60.0)
+
+
+def watched(root, attempt, seconds):
+    probe = patch.object(session, "probe", attempt)
     with Simulation() as sim, probe, patch("service_precheck.monitor.watcher.Workers") as workers:
         workers.return_value = sim
         watcher = Watcher(root, 10.0, lambda _: None, lambda _: None, Health())
-        sim.at(60.0, watcher.close)
+        sim.at(seconds, watcher.close)
         watcher.run()
         return watcher.health()
 
@@ -91,15 +95,36 @@ def test_the_names(settings, names):
         (DB, ["postgresql"]),
         ("REDIS_URL=redis://:pw@cache", ["redis"]),
         ("MONGO_URL=mongodb://app:pw@docs", ["mongodb"]),
-        (f"DB_HOST=db | {LOGIN}", ["postgresql"]),
+        (f"DB_HOST=db | {LOGIN}", ["postgresql", "mysql"]),
         ("MONGO_URL=mongodb://app:pw@docs/?authMechanism=PLAIN&tls=true", []),
-        ("DATABASE_URL=mysql://app:pw@db/shop", []),
+        ("DATABASE_URL=mysql://app:pw@db/shop", ["mysql"]),
         ("AMQP_URL=amqp://app:pw@mq", []),
     ],
 )
-def test_it_logs_in_where_no_account_can_lock(settings, logs_in):
+def test_it_logs_in_where_that_is_safer(settings, logs_in):
     """Elsewhere, it needs a written `#login`. It never asks about writes."""
     targets = list(leaves(root_for(settings)))
     assert [target.scheme.name for target in targets if target.has_credentials()] == logs_in
     assert not any(target.expects_writes for target in targets)
     assert all(target.has_credentials() for target in leaves(root_for(settings, "auto#login")))
+
+
+@pytest.mark.parametrize(
+    ("target", "expected"),
+    [
+        ("auto", [0, 600, 1200]),
+        ("env(DATABASE_URL)#optional", [0, 600, 1200]),
+        ("auto#required", [0, 10, 30, 70, 670, 1270]),
+        ("env(DATABASE_URL)", [0, 10, 30, 70, 670, 1270]),
+    ],
+)
+def test_refused_logins_at_mysql(target, expected):
+    """fail2ban never sees five in ten minutes. Only a replica that is not ready retries sooner."""
+    times = []
+
+    def refused(*_):
+        times.append(clock.monotonic())
+        return Verdict(Cause.AUTH_REFUSED, "access denied")
+
+    watched(root_for("DATABASE_URL=mysql://app:pw@db/shop", target), refused, 1500.0)
+    assert [round(time - times[0]) for time in times] == expected

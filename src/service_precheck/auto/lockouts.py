@@ -13,20 +13,23 @@ NO_LOGIN = explained(
 # These servers lock no account on their own. PostgreSQL's probe also refuses to send clear text,
 # which the server may pass to a directory.
 _NEVER_LOCKING = ("postgresql", "redis", "rediss", "mongodb")
+# MySQL can lock one. But it counts each probe without credentials as a failed login, for which
+# fail2ban bans the application's address.
+_SAFER_WITH_LOGIN = (*_NEVER_LOCKING, "mysql")
 
 
 def always_risks_account(server: Server) -> bool:
-    """Return True if each product that may be at a server can lock the account."""
+    """Return True if no product that may be at a server should get the monitor's login."""
     return all(
-        connection.scheme not in _NEVER_LOCKING or connection.mechanism == "PLAIN"
+        connection.scheme not in _SAFER_WITH_LOGIN or connection.mechanism == "PLAIN"
         for connection in server.connections
     )
 
 
 def sparing(target: Target) -> Target:
-    """Return a target that cannot lock an account, even if it is only one of several products."""
+    """Return a target that spares the account, even if it is only one of several products."""
     assert target.inference
-    if target.scheme.name in _NEVER_LOCKING:
+    if target.scheme.name in _SAFER_WITH_LOGIN:
         return target.replace(inference=target.inference._replace(spares_account=True))
     if target.inference.check is Check.ANSWER:
         return target

@@ -8,6 +8,10 @@ If a server refuses a login that has worked, somebody has probably rotated the p
 refusals can lock the account, repeating the old password would also lock out the pods that have the
 new one. So the watcher then waits for ten minutes. The last verdict stays valid meanwhile, and the
 prober tries a changed password file at once. A worker that takes over continues the pause.
+
+At MySQL, fail2ban bans the application's address after five refusals in ten minutes. So the watcher
+also pauses there if the login has never worked. While the replica's readiness waits for that login,
+the user may still be on its way, so the pause begins only after the fourth refusal.
 """
 
 import random
@@ -42,6 +46,8 @@ FAILURES_UNTIL_DOWN = 3
 DOUBTFUL_RETRY_SECONDS = 1.0
 # After a rotation, the application's calls get this many seconds to show that they still work.
 ROTATION_DOUBT_SECONDS = 30.0
+# This is one less than fail2ban's limit.
+MAX_MYSQL_REFUSALS = 4
 # Results expire after this many intervals without news.
 EXPIRY_INTERVALS = 3
 # If nothing has changed, post the results of several probes together, at most this many seconds
@@ -447,8 +453,11 @@ def _has_new_cause(node: Node, dependency: Dependency) -> bool:
 
 
 def _may_lock_out_others(leaf: Leaf, verdict: Verdict) -> bool:
-    """Return True if a login that has worked is refused, and repeating it may lock the account."""
-    return leaf.has_worked and verdict.cause == Cause.AUTH_REFUSED and not verdict.locks_no_account
+    """Return True if repeating a refused login may lock the account, or ban this address."""
+    if verdict.cause != Cause.AUTH_REFUSED or verdict.locks_no_account:
+        return False
+    is_last_try = leaf.plan.optional or leaf.pacing.strikes + 1 >= MAX_MYSQL_REFUSALS
+    return leaf.has_worked or (leaf.plan.target.scheme.name == "mysql" and is_last_try)
 
 
 def _is_unfinished(verdict: Verdict) -> bool:
