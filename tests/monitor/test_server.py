@@ -13,9 +13,11 @@ import time
 import h11
 import pytest
 
+from harness.netns import NetworkNamespace
 from harness.ports import free_port
 from harness.process import SOURCE, Gate
 from harness.sockets import Server as Occupant
+from service_precheck.core.runtime import Runtime
 from service_precheck.monitor import server
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.server import MAX_CLIENTS, SPARE_DESCRIPTORS, EndpointServer
@@ -310,3 +312,30 @@ def test_long_white_space_never_reaches_h11(space: bytes) -> None:
     with serving() as port:
         status, _ = exchange(port, b"GET /livez HTTP/1.0\r\nX:%ba\r\n\r\n" % (space * 1000))
     assert status == 400
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(
+    ("runtime", "host", "client", "details"),
+    [
+        ("machine", "", "10.53.0.2", 403),
+        ("machine", "", "fd00::2", 403),
+        ("machine", "", "127.0.0.1", 200),
+        ("machine", "", "::1", 200),
+        ("machine", "0.0.0.0", "10.53.0.2", 200),
+        ("machine", "10.53.0.2", "10.53.0.2", 200),
+        ("container", "", "10.53.0.2", 200),
+        ("pod", "", "10.53.0.2", 200),
+    ],
+)
+def test_who_sees_the_details(runtime, host, client, details, monkeypatch) -> None:
+    """The network of a laptop sees no users and errors, but a load balancer keeps its probe."""
+    monkeypatch.setattr(server, "detect_runtime", lambda: Runtime(runtime))
+
+    def statuses() -> list[int]:
+        paths = (b"/", b"/healthz?a", b"/readyz", b"/livez", b"/metrics")
+        with serving(host=host) as port:
+            return [exchange(port, b"GET %b HTTP/1.0\r\n\r\n" % at, client)[0] for at in paths]
+
+    with NetworkNamespace("10.53.0.2", "fd00::2") as network:
+        assert network.inside(statuses) == [details, details, 200, 200, 200]

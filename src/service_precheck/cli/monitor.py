@@ -56,6 +56,9 @@ Watch each TARGET, or else auto, until SIGTERM, and serve these HTTP endpoints:
   /healthz  all states as JSON
   /metrics  for Prometheus
   /         a status page for people
+
+Outside a container, only localhost gets / and /healthz, unless --port has an
+address.
 """
 SYNTAX = Syntax("monitor", "[OPTIONS] [TARGET...]", DESCRIPTION, OPTIONS)
 

@@ -279,6 +279,9 @@ class Monitor:
 
         Do not use this port for liveness or readiness probes, because an outage can block it.
 
+        `host` is the IP address to listen on. Without one, the monitor listens on all, but outside
+        a container, only localhost gets `/` and `/healthz`.
+
         `app` is the address of the application, such as `127.0.0.1:8000`. `/readyz` fails
         while nothing listens there.
 

@@ -21,7 +21,9 @@ from .headline import headline
 from .health import Condition, Dependency, Health, Status
 
 PROBE_PATHS = ("/livez", "/readyz")
-LARGE_PATHS = ("/", "/healthz", "/metrics")
+# These show the servers' errors.
+DETAILED_PATHS = ("/", "/healthz")
+LARGE_PATHS = (*DETAILED_PATHS, "/metrics")
 STATUS_BY_CONDITION = {
     Condition.UP: Status.PASS,
     Condition.DOUBTFUL: Status.WARN,

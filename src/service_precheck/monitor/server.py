@@ -13,17 +13,20 @@ from collections.abc import Callable, Generator, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from http import HTTPStatus
+from ipaddress import ip_address
 from urllib.parse import urlsplit
 
 import h11
 
+from service_precheck.core.runtime import Runtime
 from service_precheck.net import sockets
 from service_precheck.net.addresses import endpoint
 from service_precheck.net.http1 import LONG_WHITE_SPACE
 from service_precheck.report.output import write_traceback
 from service_precheck.system import clock
+from service_precheck.system.environment import detect_runtime
 
-from .endpoints import LARGE_PATHS, Reply, reply_for
+from .endpoints import DETAILED_PATHS, LARGE_PATHS, Reply, reply_for
 from .health import Health
 
 # A client has this long to send its request and to read the reply.
@@ -41,6 +44,10 @@ IDLE_TIMEOUT_SECONDS = 0.1 if sys.platform == "darwin" else None
 # While clients are connected, reuse a large reply for this many times as long as it took to make.
 REUSE_FACTOR = 10
 MAX_REUSE_SECONDS = 1.0
+_ONLY_LOOPBACK = (
+    b"only localhost may read this; to allow others, name the monitor's address,\n"
+    b'as in --port=0.0.0.0:8081 or serve(8081, host="0.0.0.0")\n'
+)
 
 
 @dataclass
@@ -59,6 +66,8 @@ class EndpointServer:
         self._listener = _listen(host, port)
         self._listener.setblocking(False)
         self._health = health
+        # A container's ports are private until somebody publishes them, unlike a laptop's.
+        self._is_private = not host and detect_runtime() is Runtime.MACHINE
         share = int(os.sysconf("SC_OPEN_MAX") * MAX_DESCRIPTOR_SHARE)
         self._max_clients = min(MAX_CLIENTS, max(1, share))
         # Unlike epoll, poll has no state in the kernel that a forked child would share.
@@ -103,7 +112,7 @@ class EndpointServer:
         """Accept new connections, until there is one too many."""
         while len(self._clients) <= self._max_clients and not self._closed:
             try:
-                sock, _ = self._listener.accept()
+                sock, (peer, *_) = self._listener.accept()
             except BlockingIOError:
                 return
             except OSError:
@@ -116,7 +125,8 @@ class EndpointServer:
                 self._reserve_descriptors()
                 return
             sock.setblocking(False)
-            client = Client(sock, self._exchange(sock), clock.monotonic() + CLIENT_TIMEOUT_SECONDS)
+            steps = self._exchange(sock, peer)
+            client = Client(sock, steps, clock.monotonic() + CLIENT_TIMEOUT_SECONDS)
             self._clients.append(client)
             self._selector.register(sock, next(client.steps), client)
 
@@ -142,9 +152,9 @@ class EndpointServer:
         if not self._clients:
             self._replies.clear()
 
-    def _exchange(self, sock: socket.socket) -> Iterator[int]:
+    def _exchange(self, sock: socket.socket, peer: str) -> Iterator[int]:
         """Read a request, and send the reply. Raises OSError if the client has gone."""
-        parts = yield from self._respond(sock)
+        parts = yield from self._respond(sock, peer)
         for part in parts:
             unsent = memoryview(part)
             while unsent:
@@ -159,7 +169,7 @@ class EndpointServer:
         while sock.recv(MAX_HEADER_BYTES):
             yield selectors.EVENT_READ
 
-    def _respond(self, sock: socket.socket) -> Generator[int, None, list[bytes]]:
+    def _respond(self, sock: socket.socket, peer: str) -> Generator[int, None, list[bytes]]:
         """Read the head of a request, and return the parts of the reply."""
         connection = h11.Connection(h11.SERVER, MAX_HEADER_BYTES)
         try:
@@ -171,16 +181,18 @@ class EndpointServer:
             return [_head(connection, reply), reply.body]
         if not isinstance(request, h11.Request):
             return []
-        reply = self._answer(request)
+        reply = self._answer(request, peer)
         return [_head(connection, reply), b"" if request.method == b"HEAD" else reply.body]
 
-    def _answer(self, request: h11.Request) -> Reply:
+    def _answer(self, request: h11.Request, peer: str) -> Reply:
         if request.method not in (b"GET", b"HEAD"):
             return Reply(HTTPStatus.METHOD_NOT_ALLOWED, b"only GET and HEAD are possible\n")
         try:
             path = _path(request.target.decode())
         except ValueError:
             return Reply(HTTPStatus.BAD_REQUEST, b"the request is not valid\n")
+        if self._is_private and path in DETAILED_PATHS and not ip_address(peer).is_loopback:
+            return Reply(HTTPStatus.FORBIDDEN, _ONLY_LOOPBACK)
         accept = b",".join(value for name, value in request.headers if name == b"accept")
         try:
             return self._reply_for(path, b"application/openmetrics-text" in accept.lower())

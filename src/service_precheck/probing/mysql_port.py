@@ -1,4 +1,4 @@
-"""Check a port at which MySQL may listen. It blocks an address that keeps leaving without a login."""
+"""Check a port at which MySQL may listen. It blocks an address that leaves without a login."""
 
 from service_precheck.net.stream import Stream
 from service_precheck.targets import schemes
