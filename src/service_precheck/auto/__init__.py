@@ -9,6 +9,7 @@
 | `written_targets` | decides what the user's own targets replace |
 | `host_lists` | decides whether a list of hosts replaces a variable with one of them |
 | `writers` | decides whether the application writes to a server |
+| `inherited_writes` | keeps that question for a written target that replaces a guess |
 | `rejections` | decides whether the findings are an error |
 | `monitored`, `lockouts` | adapt the targets to the monitor |
 | `warnings`, `hints` | explain a login that the gate does not check, and the ways out of a wait |

@@ -24,7 +24,7 @@ import re
 from contextlib import suppress
 from enum import Enum, auto
 
-from service_precheck.core.causes import TLS_CAUSES, Cause
+from service_precheck.core.causes import TLS_CAUSES, WRITE_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready, requires_login
@@ -50,8 +50,7 @@ _REJECTIONS = (TLS_CAUSES - {Cause.TLS_PLAINTEXT}) | {
     *(Cause.PROTOCOL, Cause.REDIRECT, Cause.UNEXPECTED_STATUS, Cause.UNEXPECTED_BODY),
     *(Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT),
 }
-_REJECTED_WRITES = (Cause.READ_ONLY, Cause.ALARM)
-_OF_KNOWN_PROTOCOL = (Cause.FORBIDDEN, Cause.NOT_READY, *_REJECTED_WRITES)
+_OF_KNOWN_PROTOCOL = (Cause.FORBIDDEN, Cause.NOT_READY, *WRITE_CAUSES)
 # These first bytes do not depend on who asks: an error in place of MySQL's greeting, as for a
 # blocked address, Redis' protected mode, and a proxy without a server.
 _MYSQL_ERROR = rb"(?s:..\0\0\xff..)(?=[ -~]{9})"
@@ -95,7 +94,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if verdict.ready:
         return verdict
     is_outage = _has_received(attempt, _OUTAGE)
-    is_harmless = verdict.cause in _REJECTED_WRITES and not target.expects_writes
+    is_harmless = verdict.cause in WRITE_CAUSES and not target.expects_writes
     if (verdict.cause in _REJECTIONS or is_harmless) and attempt.accepted and not is_outage:
         seen = f"{attempt.accepted[0]} answers ({verdict.seen})"
         if verdict.cause is Cause.AUTH_REQUIRED:

@@ -81,10 +81,12 @@ def expand(root: Group, environment: Mapping[str, str], *, is_monitor: bool = Fa
     found, errors, skipped, advice = discover_here(root, environment, is_monitor=is_monitor)
     if errors:
         raise UsageError(*errors)
-    members, targets = [node for node in root.members if not is_auto(node)], list(found.targets)
+    members, targets = list(found.written), list(found.targets)
     if is_monitor:
         from .monitored import monitored  # noqa: PLC0415 the gate does not need it
 
+        # A running application still reads from a server that rejects writes.
+        members = [node for node in root.members if not is_auto(node)]
         is_urgent = not merged(root.members)[OPTIONAL]
         targets = monitored(targets, [node.name for node in members], is_urgent=is_urgent)
     members += targets + skipped

@@ -28,6 +28,7 @@ from service_precheck.targets.target import Target
 
 from . import lockouts, login_targets, warnings
 from .host_lists import LISTED, is_listed
+from .inherited_writes import keeping_writes
 from .writers import writes_to
 from .written_targets import places_of, replaced_by, with_doubt_from
 
@@ -38,11 +39,13 @@ class Discovery(NamedTuple):
     targets: a target or an `any` group for each server. `Target.found_in` has the evidence.
     skipped: the reason for each setting that seems to be about a server, but yields no target.
     service_links: how many variables Kubernetes has set for Services.
+    written: the user's other targets, with what they keep of the guesses that they replace.
     """
 
     targets: tuple[Node, ...]
     skipped: dict[str, Skip]
     service_links: int
+    written: tuple[Node, ...]
 
     @property
     def has_server(self) -> bool:
@@ -71,7 +74,7 @@ def discover(
     """
     settings = Settings(environment, files)
     mentions = Mentions(ServerIndex(settings), settings.exact)
-    own = [node for node in written if not is_auto(node)]
+    own = tuple(node for node in written if not is_auto(node))
     replaced = {part for node in own for part in replaced_by(node, auto, mentions)}
     targets = [target for node in own for target in leaves(node)]
     guesses, skipped = search(mentions.index, auto[IGNORE], replaced, pod)
@@ -97,7 +100,11 @@ def discover(
         for share, node in built:
             writes = writes_to(share, settings.values)
             nodes.append(_finished(node, share, auto, use._replace(writes=writes)))
-    return Discovery(tuple(nodes), skipped, settings.service_links)
+    names = {name for name, reason in skipped.items() if isinstance(reason, Replaced)}
+    if names and not auto[OPTIONAL]:
+        all_guesses = search(mentions.index, auto[IGNORE], (), pod).guesses
+        own = keeping_writes(own, all_guesses, names, auto, mentions)
+    return Discovery(tuple(nodes), skipped, settings.service_links, own)
 
 
 def _has_password(guess: Guess, mentions: Mentions) -> bool:

@@ -25,12 +25,13 @@ def _is_member(guess: Guess, other: Guess) -> bool:
 
 def _has_same_use(member: Guess, other: Guess, mentions: Mentions) -> bool:
     """Return False if the list is for another user, or if only its name marks a replica."""
-    own_users, other_users = _users(member, mentions), _users(other, mentions)
+    own_users, other_users = users_of(member, mentions), users_of(other, mentions)
     if own_users and other_users and own_users.isdisjoint(other_users):
         return False
     return all(map(marks_replica, member.settings)) or not all(map(marks_replica, other.settings))
 
 
-def _users(guess: Guess, mentions: Mentions) -> set[str]:
+def users_of(guess: Guess, mentions: Mentions) -> set[str]:
+    """Return the users that the settings have for a server."""
     names = guess.settings[:MAX_SETTINGS]
     return {found.connection.user for name in names for found in mentions.in_setting(name)} - {""}

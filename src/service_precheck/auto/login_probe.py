@@ -37,7 +37,7 @@ the setting for the password is empty, the application fails, too, so the server
 
 from contextlib import suppress
 
-from service_precheck.core.causes import PASSWORD_CAUSES, TLS_CAUSES, Cause
+from service_precheck.core.causes import PASSWORD_CAUSES, TLS_CAUSES, WRITE_CAUSES, Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.core.text import listed
@@ -66,8 +66,6 @@ from .warnings import can_be_named, explained
 _FOREIGN = (Cause.PROTOCOL, Cause.CLOSED_EARLY, Cause.MISSING_OBJECT, Cause.REDIRECT)
 # The application may have a file that the gate lacks, or may not check the certificate.
 _CANNOT_VERIFY = {*TLS_CAUSES, Cause.LOCAL} - {Cause.TLS_PLAINTEXT}
-# The questions about writes lead to these, which `env(NAME)` does not ask.
-_ONLY_FOR_WRITERS = (Cause.READ_ONLY, Cause.ALARM)
 # The main server works, so dropping it would only hide a wrong setting.
 _OF_SETTINGS = (*PASSWORD_CAUSES, Cause.NO_SUCH_DATABASE)
 _REJECTED_CERTIFICATE = (Cause.TLS_UNTRUSTED, Cause.TLS_EXPIRED, Cause.TLS_NAME)
@@ -257,7 +255,7 @@ def _with_hint(target: Target, inference: Inference, attempt: Attempt, failure: 
     # A written target ends the default, so the other servers need `auto`.
     failure = hints.with_place(failure, f"the targets auto and {_written(target)}")
     is_empty = failure.cause is Cause.MISSING_OBJECT and target.scheme.name == "postgresql"
-    if (failure.cause in _ONLY_FOR_WRITERS or is_empty) and target.expects_writes:
+    if (failure.cause in WRITE_CAUSES or is_empty) and target.expects_writes:
         # Each setting for the server needs its own target.
         named = [f"env({name})" for name in target.found_in if can_be_named(name)]
         way_out = listed(["auto", *(named[: hints.MAX_NAMED_SETTINGS] or [_written(target)])])

@@ -145,9 +145,15 @@ def for_variable(
             return validate(read_single(template, variables, environment))
     server = server._replace(connections=fitting or server.connections[:1])
     try:
-        return for_server(server, options, variables, validate)
+        node = for_server(server, options, variables, validate)
     except UsageError as error:
         raise without_corrected_address(error) from None
+    return node if options else map_leaves(node, _as_bare)
+
+
+def _as_bare(target: Target) -> Target:
+    assert target.inference
+    return target.replace(inference=target.inference._replace(is_bare=True))
 
 
 def _reject_partner(name: str, variables: Variables) -> None:

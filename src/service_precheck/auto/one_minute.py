@@ -7,7 +7,7 @@ could be an outage that the gate has caused. In any other state, the gate holds.
 from collections.abc import Iterable
 from enum import StrEnum
 
-from service_precheck.core.causes import LOOKUP_CAUSES, Cause
+from service_precheck.core.causes import LOOKUP_CAUSES, WRITE_CAUSES, Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.targets.inference import Check, Writes
 from service_precheck.targets.target import Target
@@ -25,6 +25,7 @@ class SkipReason(StrEnum):
     EMPTIED_BY_WORKER = "a worker may have to empty it"
     MEMCACHED = "Memcached stores nothing that must last"
     REPLICA = "it is probably a replica"
+    WRITE_TIMEOUT = "the timeout of auto limits the wait for writes"
     # These two are only for a written `HOST:PORT`, whose user may want no more than an open port.
     SILENT_PORT = "its port is open, and may have another protocol"
     NEW_CLUSTER = "this pod may have to form the cluster"
@@ -42,29 +43,47 @@ def skip_reason(
 
     `before` is the row for the previous verdict.
     """
+    if failure.cause in WRITE_CAUSES and target.expects_writes:
+        return _for_rejected_writes(target, failure, working)
     is_silent = failure.cause is Cause.NO_REPLY
     if target.inference and target.inference.check is Check.WRITTEN_PORT:
         lacks_members = failure.cause in (Cause.NO_LEADER, Cause.NO_QUORUM)
         if failure.awaits_cluster or lacks_members:
             return SkipReason.NEW_CLUSTER
         return SkipReason.SILENT_PORT if is_silent else None
+    if target.use.inherited_from:
+        # The user's own options allow no exception.
+        return None
     if is_silent and before is SkipReason.CREATED_BY_APPLICATION:
         # After its server has refused a database, PgBouncer lets the clients for it wait.
         return before
     if target.scheme.name == "memcached":
         return SkipReason.MEMCACHED
     if failure.client_may_fix:
-        is_full = failure.cause is Cause.ALARM
-        return SkipReason.EMPTIED_BY_WORKER if is_full else SkipReason.CREATED_BY_APPLICATION
-    if failure.cause is Cause.READ_ONLY and target.use.writes is Writes.PERHAPS:
-        has_main = any(_may_be_main_database(other, target) for other in working)
-        return SkipReason.REPLICA if has_main else None
+        return SkipReason.CREATED_BY_APPLICATION
     # Docker's DNS may report a failure for a missing name, but silence proves nothing.
     is_unknown = failure.cause is Cause.RESOLVER_TIMEOUT
     if target.use.may_be_leftover and not (has_existed or is_unknown):
         has_other = target.use.has_local_server or any(other.hosts for other in working)
         return SkipReason.LEFTOVER if has_other else None
     return None
+
+
+def _for_rejected_writes(
+    target: Target, failure: Verdict, working: Iterable[Target]
+) -> SkipReason | None:
+    if failure.client_may_fix:
+        return SkipReason.EMPTIED_BY_WORKER
+    may_be_replica = failure.cause is Cause.READ_ONLY and target.use.writes is Writes.PERHAPS
+    if may_be_replica and any(_may_be_main_database(other, target) for other in working):
+        return SkipReason.REPLICA
+    return SkipReason.WRITE_TIMEOUT if target.use.write_timeout else None
+
+
+def seconds(target: Target, reason: SkipReason | None) -> float:
+    """Return how long a state must last."""
+    timeout = target.use.write_timeout
+    return timeout if timeout and reason is SkipReason.WRITE_TIMEOUT else SECONDS
 
 
 def shows_host(target: Target, verdict: Verdict) -> bool:

@@ -10,7 +10,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.targets import schemes
 from service_precheck.targets.common_options import COMMON
 from service_precheck.targets.groups import GroupKind, Node
-from service_precheck.targets.inference import Check, Inference, Use
+from service_precheck.targets.inference import Check, Inference
 from service_precheck.targets.target import Target
 
 # MySQL would count the check as a failed login, and many other programs use the port of S3.
@@ -31,7 +31,10 @@ def with_protocols(node: Node) -> Node:
     if not node.bare or node.inference or has_tcp_option or node.port not in _SCHEMES:
         return node
     scheme = schemes.built_in(_SCHEMES[node.port])
-    inference, use = Inference(check=Check.WRITTEN_PORT), Use(has_one_minute_rule=True)
+    inference, use = (
+        Inference(check=Check.WRITTEN_PORT),
+        node.use._replace(has_one_minute_rule=True),
+    )
     return node.replace(scheme=scheme, path="/", inference=inference, use=use)
 
 

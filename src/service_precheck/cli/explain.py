@@ -10,7 +10,6 @@ from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
 from service_precheck.report.explanation import explained, explained_auto
 from service_precheck.targets.auto import merged
-from service_precheck.targets.groups import is_auto
 from service_precheck.targets.masking import mask
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import PATH
@@ -43,10 +42,10 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         # The /etc/hosts of this machine does not matter for the pod.
         files = Files(path, os.devnull)
     root = request.root
-    written = (with_protocols(node) for node in root.members if not is_auto(node))
-    blocks = ["\n".join(explained(node, files)) for node in written]
+    written, of_auto = root.members, []
     if root.has_auto:
         auto = merged(root.members)
         found, errors, _, advice = discover_here(root, request.environment)
-        blocks.append("\n".join(explained_auto(auto, found, errors, advice)))
-    return print_result("\n\n".join(blocks) + "\n", 0)
+        written, of_auto = found.written, [explained_auto(auto, found, errors, advice)]
+    blocks = [*(explained(with_protocols(node), files) for node in written), *of_auto]
+    return print_result("\n\n".join(map("\n".join, blocks)) + "\n", 0)

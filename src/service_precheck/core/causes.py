@@ -61,6 +61,8 @@ LOOKUP_CAUSES = frozenset(
 TLS_CAUSES = frozenset(cause for cause in Cause if cause.name.startswith("TLS_"))
 # The server has refused the credentials, or requires some.
 PASSWORD_CAUSES = frozenset((Cause.AUTH_REFUSED, Cause.AUTH_REQUIRED))
+# The server answers, but rejects writes.
+WRITE_CAUSES = (Cause.READ_ONLY, Cause.ALARM)
 # The first step for a frequent cause, if the probe has no hint. Each fits every target.
 FIRST_STEPS = {
     Cause.NAME_NOT_FOUND: "check the name, and that the server is running",

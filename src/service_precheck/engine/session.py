@@ -251,6 +251,14 @@ class ProbeSession:
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Probe a written target, or one that discovery has found. Raises NotReady."""
+    if target.use.inherited_from:
+        from service_precheck.auto import inherited_writes  # noqa: PLC0415 only auto needs it
+
+        return inherited_writes.probe(target, attempt, _probe)
+    return _probe(target, attempt)
+
+
+def _probe(target: Target, attempt: Attempt) -> Verdict:
     if target.inference is None:
         return login_fallback.probe(target, attempt)
     if target.inference.check is Check.WRITTEN_PORT:

@@ -400,7 +400,8 @@ class Tree:
                 before=leaf.skip_reason,
             )
         if reason is not leaf.skip_reason:
-            leaf.skip_reason, leaf.skip_time = reason, leaf.checked + one_minute.SECONDS
+            leaf.skip_reason = reason
+            leaf.skip_time = leaf.checked + one_minute.seconds(leaf.plan.target, reason)
 
     def expire(self, node: Node) -> None:
         """Record that the deadline of a node has passed. This skips or fails the node."""

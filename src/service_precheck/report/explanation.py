@@ -140,6 +140,8 @@ def _target(target: Target, files: Files) -> Iterator[str]:
     check = target.inference and target.inference.check
     if target.inference and target.inference.settings:
         yield _line("variables", ", ".join(target.inference.settings))
+    if names := ", ".join(target.use.inherited_from):
+        yield _line("note", f"it must also take writes, as auto demands for {names}")
     if check is Check.ANSWER:
         yield _line("ready proves", "the server answers; the gate sends no credentials")
         yield from _withheld(target)

@@ -39,6 +39,9 @@ class Use(NamedTuple):
     may_be_leftover: True if the settings have no password for the server.
     has_local_server: True if the application also has SQLite, or a server at a Unix socket.
     is_own_container: True for `localhost` in a container.
+    inherited_from: for a written target that keeps the question about writes, the settings of the
+        guess that it replaces.
+    write_timeout: the seconds of `auto#timeout=`, which also limit that question.
     """
 
     writes: Writes = Writes.NO
@@ -47,6 +50,8 @@ class Use(NamedTuple):
     may_be_leftover: bool = False
     has_local_server: bool = False
     is_own_container: bool = False
+    inherited_from: tuple[str, ...] = ()
+    write_timeout: float | None = None
 
 
 NO_ASSUMPTIONS = Use()
@@ -74,6 +79,7 @@ class Inference(NamedTuple):
     assumed_product: such as "MySQL", if no setting shows the kind of the database. The server then
         has one target for each product.
     is_demanding: True if the user's options ask for more than an answer.
+    is_bare: True if the user has written no option at all.
     no_login: set if the target has no credentials.
     tls_settings: the names of the separate settings for TLS.
     empty_password: the name of the setting for the password, if it is empty.
@@ -96,3 +102,4 @@ class Inference(NamedTuple):
     has_own_sslcert: bool = False
     names_authority: bool = False
     spares_account: bool = False
+    is_bare: bool = False

@@ -6,6 +6,7 @@ import redis
 
 from harness.attempts import ask_with, built, verdict_on
 from harness.ports import free_port
+from harness.process import CLI, run
 from harness.protocols.mysql.mariadb import MariaDB
 from harness.protocols.mysql.mysql import MySQL
 from harness.protocols.postgresql.pgbouncer import PgBouncer
@@ -220,3 +221,34 @@ def test_a_new_cluster_of_redis():
     """A Job may be waiting to form it."""
     with Redis("--cluster-enabled", "yes", "--cluster-port", str(free_port())) as node:
         assert at_port(6379, node.port).awaits_cluster
+
+
+def beside_auto(options, url):
+    """Return the status and the output of `check` for `auto` and a target that replaces it."""
+    done = run("check", "auto", f"env(SERVER_URL){options}", env={"SERVER_URL": url}, command=CLI)
+    return done.status, done.stdout
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("options", ["#column=orders.id", "#query=SELECT 1", "#database=postgres"])
+def test_asking_for_more_at_a_standby(postgresql, options):
+    """The gate holds there, as with plain `auto`, and the way out in the hint works."""
+    assert beside_auto(options, pg(postgresql))[0] == 0
+    with postgresql.standby() as standby:
+        status, output = beside_auto(options, pg(standby))
+        assert status == 1
+        assert "add the target auto#ignore=SERVER_URL" in output
+        targets = ("auto#ignore=SERVER_URL", f"env(SERVER_URL){options}")
+        assert run("check", *targets, env={"SERVER_URL": pg(standby)}, command=CLI).status == 0
+
+
+@pytest.mark.parametrize("kind", [MariaDB, MySQL])
+def test_asking_for_more_at_a_read_only_mysql(kind):
+    """The read-only session for the schema does not change the answer."""
+    with kind() as server:
+        server.sql("CREATE DATABASE shop", "CREATE TABLE shop.orders (id int)")
+        server.sql("CREATE USER app IDENTIFIED BY 'tulip7'", "GRANT ALL ON shop.* TO app")
+        url = f"mysql://app:tulip7@{server.place}/shop"
+        assert "takes writes" in beside_auto("#table=orders", url)[1]
+        server.sql("SET GLOBAL read_only = 1")
+        assert "read-only" in beside_auto("#table=orders", url)[1]

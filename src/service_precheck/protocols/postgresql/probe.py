@@ -222,12 +222,13 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
     session = PostgresSession(server, spec, attempt.deadline)
     try:
         proven = [_check_state(spec, server)]
-        if target.expects_writes:
-            proven += _check_writes(target, spec, server)
         proven += _check_schema(target, session, attempt)
         if spec.query:
             _check_query(spec, server, session.set_path, attempt)
             proven.append("returns a row for the query")
+        # This comes last, because the gate may go on without writes, but not without the schema.
+        if target.expects_writes:
+            proven += _check_writes(target, spec, server)
     finally:
         server.end()
     details = [f"database {printable(spec.database, 80)}", f"PostgreSQL {server.version}".rstrip()]

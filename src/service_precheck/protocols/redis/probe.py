@@ -176,7 +176,7 @@ def _prove(target: Target, client: Client, host: str) -> list[str]:
         owner = _find_key(target, client, host)
         found = f"has the key {printable(key, 100)}"
         proofs.append(found if owner is client else f"redirects to {owner.peer}, which {found}")
-    elif role != "primary" and not target[CLUSTER]:
+    if role != "primary" and not target[CLUSTER] and (target.expects_writes or not key):
         proofs += state.check_reported_state(client, expects_writes=target.expects_writes)
     return proofs
 
