@@ -84,7 +84,7 @@ def wait(
     Raises `UsageError` for invalid arguments, `WaitTimeout` when time runs out, and
     `DependencyFailed` when a dependency has failed.
     """
-    root = parsed(targets, allows_skipping=True)
+    root = parsed(targets, is_waiting=True)
     return wait_for(root, _settings(timeout, interval, keep_waiting))
 
 
@@ -133,7 +133,7 @@ async def wait_async(
     import asyncio  # noqa: PLC0415 it is large, and only this function needs it
 
     workers = Workers()
-    root = parsed(targets, allows_skipping=True)
+    root = parsed(targets, is_waiting=True)
     gate = Gate(root, _settings(timeout, interval, keep_waiting), _Silent(), workers=workers)
     outcome: Future[Outcome] = Future()
 
@@ -202,7 +202,7 @@ def _is_positive(name: str, seconds: float) -> bool:
 def parsed(
     targets: tuple[object, ...],
     *,
-    allows_skipping: bool = False,
+    is_waiting: bool = False,
     is_monitor: bool = False,
 ) -> Group:
     """Return the group of all targets, and log their notes. Raises UsageError.
@@ -222,8 +222,8 @@ def parsed(
                 advice = "write url.render_as_string(hide_password=False)"
             raise TypeError(f"a target must be a str, not {type(target).__name__}; {advice}")
         texts.append((target, f"target {place}"))
-    root = parse_all(texts, os.environ, allows_skipping=allows_skipping)
-    root = expanded(root, os.environ, is_monitor=is_monitor)
+    root = parse_all(texts, os.environ, allows_skipping=is_waiting)
+    root = expanded(root, os.environ, has_command=is_waiting, is_monitor=is_monitor)
     log_notes(root)
     return root
 

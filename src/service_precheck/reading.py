@@ -2,8 +2,8 @@
 
 Discovery starts only here: for a whole `env(NAME)` in `parse_all`, and for `auto` in `expanded`.
 
-This does not use the network. It reads no files, except those that options name, and the pod's own
-namespace for `kube://pod#all`. Some advice depends on whether a file exists.
+Parsing does not use the network. It reads no files, except those that options name, and the pod's
+own namespace for `kube://pod#all`. Some advice depends on whether a file exists.
 """
 
 import os
@@ -15,6 +15,7 @@ from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.auto.ports import with_protocols
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
 from service_precheck.core.file_settings import DOTENV, NO_FILES, FileSettings
+from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.system.environment import HAS_UNIX_SOCKETS
 from service_precheck.targets import app_image
 from service_precheck.targets.building.tree import Builder, Validate
@@ -23,7 +24,7 @@ from service_precheck.targets.common_options import NAME
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, map_leaves
 from service_precheck.targets.masking import redacted
 from service_precheck.targets.option import Given
-from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK, UNIX_SOCKET
+from service_precheck.targets.options.security import UNIX_SOCKET
 from service_precheck.targets.syntax.reader import read_template
 from service_precheck.targets.syntax.template import TargetTemplate
 from service_precheck.targets.target import MAX_TARGET_LENGTH, Target
@@ -141,16 +142,23 @@ def _named_files(texts: list[str], builder: Builder) -> tuple[str, ...]:
     return merged(nodes)[FILE]
 
 
-def expanded(root: Group, environment: Mapping[str, str], *, is_monitor: bool = False) -> Group:
+def expanded(
+    root: Group,
+    environment: Mapping[str, str],
+    *,
+    has_command: bool = False,
+    is_monitor: bool = False,
+) -> Group:
     """Return the targets as the engine probes them.
 
     The discovered ones replace `auto`, and `HOST:PORT` gets the protocol of its port. Raises
-    UsageError if `auto` finds no server, or a broken address.
+    UsageError if `auto` finds no server, or a broken address. With `has_command`, the application
+    starts in this container after the wait. This may try a port at `localhost`.
     """
     if root.has_auto:
         from service_precheck.auto.expand import expand  # noqa: PLC0415 only auto needs it
 
-        root = expand(root, environment, is_monitor=is_monitor)
+        root = expand(root, environment, has_command=has_command, is_monitor=is_monitor)
     return root.replace(members=tuple(map(with_protocols, root.members)))
 
 

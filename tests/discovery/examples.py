@@ -17,9 +17,10 @@ def variables(settings: str) -> dict[str, str]:
     }
 
 
-def nodes(settings: str, *targets: str) -> tuple[Node, ...]:
+def nodes(settings: str, *targets: str, has_command: bool = False) -> tuple[Node, ...]:
     environment = variables(settings)
-    return expanded(parse_all([(text, "") for text in targets], environment), environment).members
+    written = parse_all([(text, "") for text in targets], environment)
+    return expanded(written, environment, has_command=has_command).members
 
 
 def first(settings: str, options: str = "") -> str:

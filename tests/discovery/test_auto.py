@@ -154,7 +154,8 @@ def test_explain(tmp_path: Path) -> None:
     """The list includes the file's servers, unless a variable replaces their setting."""
     file = tmp_path / "app.yaml"
     file.write_text("redis: {host: old}\nmongo: {host: docs}")
-    variables = {"REDIS_HOST": "kv", "PGHOST": "localhost", "KUBERNETES_SERVICE_HOST": "10.96.0.1"}
+    variables = {"REDIS_HOST": "kv", "PGHOST": "shop-0", "KUBERNETES_SERVICE_HOST": "10.96.0.1"}
+    variables["HOSTNAME"] = "shop-0"
     lines = call("explain", f"auto#file={file}", env=variables).stdout.splitlines()
     assert [" ".join(line.split()) for line in lines[1:7]] == [
         *("found redis://kv:6379/", "in REDIS_HOST"),

@@ -115,6 +115,7 @@ def test_no_server_in_the_library(function):
         "DATABASE_URL=libsql://shop.example",
         "CACHE_HOST=cache",
         "REDIS_HOST=$(OLD) | REDIS_ENABLED=false",
+        "REDIS_HOST=old\n | REDIS_ENABLED=false",
     ],
 )
 def test_a_healthy_application_without_a_server_to_check(settings):
@@ -131,6 +132,8 @@ def test_a_healthy_application_without_a_server_to_check(settings):
         ("DB_HOST=$(PG_HOST)", "DB_HOST: it has a $(NAME) that nothing has replaced"),
         ("DB_HOST=db | DB_PORT=$(PG_PORT)", "DB_HOST: DB_PORT has a $(NAME)"),
         ("DATABASE_URL=$(URL)", "$(NAME)"),
+        ("DB_HOST=db\n", "DB_HOST: its host ends with a line break"),
+        ("REDIS_HOST=Cache.shop\r", "REDIS_HOST: its host ends with a line break"),
         ("STORE=postgres://app:tulip7@$(PG_HOST):5432/shop", "$(NAME)"),
         ("DATABASE_URL=postgres://app:tulip7@:5432/shop", "it has no host before its port"),
         ("DATABASE_URL=postgres://app:tulip7@:/shop", "it has no host"),

@@ -28,9 +28,9 @@ MISSING = Verdict(Cause.NO_SUCH_DATABASE, "lacks the database")
 CREATABLE = MISSING.replace(client_may_fix=True)
 
 
-def outcome(settings, verdicts, *targets, sim=None, **options):
+def outcome(settings, verdicts, *targets, sim=None, has_command=False, **options):
     """Run a gate in simulated time. `verdicts` has a verdict or a function by host or by port."""
-    members = nodes(settings, *(targets or ["auto"]))
+    members = nodes(settings, *(targets or ["auto"]), has_command=has_command)
 
     def probe(target, _):
         verdict = verdicts.get(target.port) or verdicts.get(target.host, UP)
@@ -46,12 +46,14 @@ EXCEPTIONS = [
     (f"{DB} | KAFKA_BROKERS=a:9092,b:9092", {9092: NO_NAME}, "leftover"),
     (f"{DB} | REDIS_HOST=old | REDIS_PASSWORD=", {"old": NO_NAME}, "leftover"),
     (f"{DB} | REDIS_HOST=old | REDIS_PASSWORD=null", {"old": NO_NAME}, "leftover"),
+    (f"{DB} | REDIS_HOST=127.0.0.1", {"127.0.0.1": DOWN}, "leftover"),
     ("DB_CONNECTION=sqlite | REDIS_HOST=old", {"old": NO_NAME}, "leftover"),
     ("DB_HOST=/run/postgresql | REDIS_HOST=old", {"old": NO_NAME}, "leftover"),
     (DB, {"db": CREATABLE}, "may create the database"),
     (DB, {"db": lambda time: SILENT if time else CREATABLE}, "may create the database"),
     (f"DB_HOST=db | {LOGIN}", {5432: CREATABLE, 3306: DOWN}, "may create the database"),
     ("REDIS_URL=redis://cache", {"cache": FULL}, "a worker"),
+    (DB, {"db": Verdict(Cause.LOCAL, "lacks the file", client_may_fix=True)}, "write that file"),
     ("MEMCACHED_HOST=cache", {"cache": DOWN}, "Memcached"),
     (f"{DB} | REPORTS_DB_URL=postgres://a:b@olap/shop", {"olap": READ_ONLY}, "a replica"),
     (f"{DB} | LEGACY_DB_URL=mysql://a:b@olap/shop", {"olap": READ_ONLY}, "a replica"),
@@ -89,7 +91,8 @@ def test_required_allows_no_exception(settings, verdicts, _):
         (f"{DB} | REDIS_HOST=cache", {"db": NO_NAME}),
         (f"{DB} | REDIS_URL=redis://:pw@cache", {"cache": NO_NAME}),
         (f"{DB} | REDIS_HOST=cache", {"cache": lambda time: DOWN if time < 5 else NO_NAME}),
-        (f"{DB} | REDIS_HOST=localhost", {"localhost": DOWN}),
+        (f"{DB} | REDIS_URL=redis://:pw@localhost", {"localhost": DOWN}),
+        ("REDIS_HOST=localhost", {"localhost": DOWN}),
         (f"{DB} | KAFKA_BROKERS=a:9092,b:9092", {"a": NO_NAME, "b": DOWN}),
         (f"{DB} | KAFKA_BROKERS=mq:9092 | KAFKA_SASL_PASSWORD=pw", {"mq": NO_NAME}),
         (f"{DB} | REDIS_HOST=cache", {"cache": Verdict(Cause.RESOLVER_TIMEOUT, "no reply")}),
@@ -112,12 +115,6 @@ def test_a_withheld_password_counts():
     settings, verdicts = f"{DB} | REDIS_HOST=cache", {"db": NO_NAME}
     assert outcome(settings, verdicts, "auto#login=false").opened_by_hand
     assert outcome(f"{settings} | DB_SSLMODE=require", verdicts).opened_by_hand
-
-
-def test_localhost_in_a_container(monkeypatch):
-    """An image's default often points there."""
-    monkeypatch.setattr(environment, "CONTAINER_FILES", (__file__,))
-    assert outcome(f"{DB} | REDIS_HOST=localhost", {"localhost": DOWN}).waited < 63
 
 
 @pytest.mark.parametrize(
@@ -176,6 +173,8 @@ def test_it_restarts_for_an_address_that_may_be_corrected(target):
     assert ended.status is ExitStatus.RESTART
     assert LATE_RESTART_SECONDS <= ended.waited < LATE_RESTART_SECONDS + 5
     assert "the settings for postgresql://" in words.sentence(ended)
+    # An outage must not use up the retries of a Job.
+    assert outcome(DB, {"db": NO_NAME}, target, is_in_pod=True).opened_by_hand
 
 
 @pytest.mark.parametrize(

@@ -198,7 +198,7 @@ def test_the_pod_itself(host: str) -> None:
     """An init container cannot wait for its own pod. Elsewhere, these are ordinary hosts."""
     found = discovered(f"REDIS_HOST={host}", pod=POD)
     assert not found.targets
-    assert str(found.skipped["REDIS_HOST"]) == "it names this pod"
+    assert str(found.skipped["REDIS_HOST"]).startswith("it names this pod")
     assert len(discovered(f"REDIS_HOST={host}").targets) == 1
 
 

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from harness.process import Wrapper
-    from harness.tls import Authority
+    from harness.tls import Authority, Certificate
 
 NOBODY = 65534
 HBA = (
@@ -102,8 +102,10 @@ class PostgreSQL:
         awaited: bool = True,
         inside: Sequence[Wrapper] = (),
         port: int = 0,
+        certificate: Certificate | None = None,
     ) -> None:
         self.port = port
+        self._certificate = certificate
         self._settings = settings
         self._hba = hba
         self._authority = authority
@@ -158,7 +160,7 @@ class PostgreSQL:
             self._secure(self._authority)
 
     def _secure(self, authority: Authority) -> None:
-        made = authority.issue()
+        made = self._certificate or authority.issue()
         for source, name in (
             (made.chain, "server.crt"),
             (made.key, "server.key"),

@@ -6,15 +6,17 @@ from typing import NamedTuple
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.file_settings import NO_FILES, READ_DOTENV
 from service_precheck.core.runtime import Runtime
+from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.net.dns.config import Files
 from service_precheck.system.environment import detect_runtime
-from service_precheck.targets.auto import FILE, LOGIN, REQUIRED, merged
+from service_precheck.targets.auto import FILE, REQUIRED, merged
 from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Group, Node, is_auto
-from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK
 from service_precheck.targets.target import Target
 
+from . import localhost
 from .found_targets import Discovery, discover, settings_behind
+from .localhost import Surroundings
 from .rejections import errors_in, skipped_errors
 
 MAX_NOTES = 100
@@ -32,9 +34,7 @@ class Findings(NamedTuple):
     advice: str
 
 
-def discover_here(
-    root: Group, environment: Mapping[str, str], *, is_monitor: bool = False
-) -> Findings:
+def discover_here(root: Group, environment: Mapping[str, str], where: Surroundings) -> Findings:
     """Return what `auto` finds. Raises UsageError for its options.
 
     The monitor's readiness needs the servers only if they are `#required`.
@@ -43,19 +43,10 @@ def discover_here(
     # The options of several `auto` may contradict each other.
     if conflicts := auto.scheme.errors(auto):
         raise UsageError(*conflicts)
-    if is_monitor and not auto[REQUIRED]:
+    if where.is_monitor and not auto[REQUIRED]:
         auto = auto.with_option(OPTIONAL, True)
-    runtime = detect_runtime(environment)
-    found = discover(
-        environment,
-        auto,
-        root.members,
-        _own_pod(environment) if runtime is Runtime.POD else None,
-        files=root.files,
-        in_container=runtime is Runtime.CONTAINER,
-        # After a rotation, each replica would keep sending the old password.
-        spares_accounts=is_monitor and not auto.has(LOGIN),
-    )
+    pod = _own_pod(environment) if where.runtime is Runtime.POD else None
+    found = discover(environment, auto, root.members, pod, files=root.files, where=where)
     advice, has_other = _way_to_settings(root), not all(map(is_auto, root.members))
     errors = errors_in(found, auto, advice, has_other_targets=has_other)
     skipped = skipped_errors(found, auto, advice, has_other_targets=has_other)
@@ -73,12 +64,15 @@ def _way_to_settings(root: Group) -> str:
     return "name the servers as targets, or add their file with auto#file=PATH"
 
 
-def expand(root: Group, environment: Mapping[str, str], *, is_monitor: bool = False) -> Group:
+def expand(
+    root: Group, environment: Mapping[str, str], *, has_command: bool, is_monitor: bool
+) -> Group:
     """Return the written targets followed by the discovered ones, with notes about the latter.
 
     Raises UsageError.
     """
-    found, errors, skipped, advice = discover_here(root, environment, is_monitor=is_monitor)
+    where = Surroundings(detect_runtime(environment), localhost.is_closed, has_command, is_monitor)
+    found, errors, skipped, advice = discover_here(root, environment, where)
     if errors:
         raise UsageError(*errors)
     members, targets = list(found.written), list(found.targets)

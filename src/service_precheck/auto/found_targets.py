@@ -7,12 +7,13 @@ from typing import NamedTuple
 from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
 from service_precheck.core.file_settings import NO_FILES, FileSettings
+from service_precheck.core.runtime import Runtime
 from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.discovery.for_auto import MAX_SETTINGS, logins_for
 from service_precheck.discovery.logins.connection import Server, has_login
 from service_precheck.discovery.servers.addresses import Local, Replaced, Skip, Unneeded
 from service_precheck.discovery.servers.index import ServerIndex
-from service_precheck.discovery.servers.search import REPLACED, Guess, is_loopback, search
+from service_precheck.discovery.servers.search import REPLACED, Guess, search
 from service_precheck.discovery.settings.names import key_named
 from service_precheck.discovery.settings.values import Settings, shown
 from service_precheck.discovery.tls_doubts.same_server import Mentions
@@ -29,6 +30,7 @@ from service_precheck.targets.target import Target
 from . import lockouts, login_targets, warnings
 from .host_lists import LISTED, is_listed
 from .inherited_writes import keeping_writes
+from .localhost import Surroundings, reason_to_skip
 from .writers import writes_to
 from .written_targets import places_of, replaced_by, with_doubt_from
 
@@ -61,17 +63,18 @@ def discover(
     pod: Collection[str] | None,
     *,
     files: FileSettings = NO_FILES,
-    in_container: bool = False,
-    spares_accounts: bool = False,
+    where: Surroundings | None = None,
 ) -> Discovery:
     """Return the targets for the backing services in some settings. This raises no errors.
 
     `auto` has the user's options, and the `written` targets replace the guesses for their servers.
     `pod` contains the name and the addresses of the application's pod, or is None outside a pod.
     `files` has the settings from `#file=`, which the variables replace.
-    `in_container` is True in a container outside a pod.
-    With `spares_accounts`, no target logs in where refusals can lock the account.
+    Without `where`, the gate has no command, and nothing listens at `localhost`.
     """
+    where = where or Surroundings(Runtime.MACHINE if pod is None else Runtime.POD, lambda _: True)
+    # After a rotation, each replica's monitor would keep sending the old password.
+    spares_accounts = where.is_monitor and not auto.has(LOGIN)
     settings = Settings(environment, files)
     mentions = Mentions(ServerIndex(settings), settings.exact)
     own = tuple(node for node in written if not is_auto(node))
@@ -81,6 +84,13 @@ def discover(
     for member in [guess for guess in guesses if is_listed(guess, guesses, mentions)]:
         guesses.remove(member)
         skipped |= dict.fromkeys(map(shown, member.settings), Unneeded(LISTED))
+    for guess in [guess for guess in guesses if guess.is_localhost]:
+        has_password = _has_password(guess, mentions)
+        if reason := reason_to_skip(
+            guess, where, has_password=has_password, is_required=auto[REQUIRED]
+        ):
+            guesses.remove(guess)
+            skipped |= dict.fromkeys(map(shown, guess.settings), reason)
     nodes = []
     for guess in guesses:
         logins = logins_for(mentions, guess, guesses) if auto[LOGIN] else []
@@ -95,7 +105,9 @@ def discover(
             has_one_minute_rule=not auto[REQUIRED],
             may_be_leftover=not _has_password(guess, mentions),
             has_local_server=any(isinstance(reason, Local) for reason in skipped.values()),
-            is_own_container=in_container and all(map(is_loopback, guess.hosts)),
+            is_localhost=guess.is_localhost,
+            may_start_later=guess.is_localhost and where.runtime is Runtime.POD,
+            has_command=where.has_command,
         )
         for share, node in built:
             writes = writes_to(share, settings.values)

@@ -27,21 +27,23 @@ expects TLS counts as in the third row, and another protocol is "not ready".
 **2. The login.** If no setting names a database, the default one need not exist. If none shows
 where MongoDB has the user, it may be in the application's database, or in `admin`.
 
-**3. After a failure.** `auto` does not wait for a certificate that it cannot verify, unless the
-settings name the authority, because the application may trust another one. It checks such a server
-without credentials. Any other failure gets a hint that fits a target which nobody has written.
+**3. After a failure.** `auto` does not wait for a certificate that it cannot verify, unless
+`certificates` shows that the application would fail, too. It checks such a server without
+credentials. Any other failure gets a hint that fits a target which nobody has written.
 
 If the server requires a login that the target lacks, the verdict says why in `login_reason`. But if
 the setting for the password is empty, the application fails, too, so the server is not ready.
 """
 
+import re
 from contextlib import suppress
 
 from service_precheck.core.causes import PASSWORD_CAUSES, TLS_CAUSES, WRITE_CAUSES, Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import NO_PASSWORD
-from service_precheck.core.text import listed
+from service_precheck.core.text import listed, percent_decoded
 from service_precheck.core.verdict import Verdict, ready, requires_login
+from service_precheck.discovery.settings.placeholders import DEFINE_EARLIER, UNREPLACED
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.probing import login_fallback
@@ -57,7 +59,7 @@ from service_precheck.targets.options.security import (
 )
 from service_precheck.targets.target import Target
 
-from . import anonymous_probe, hints
+from . import anonymous_probe, certificates, hints
 from .anonymous_probe import Peer, Speaks
 from .anonymous_targets import without_credentials
 from .warnings import can_be_named, explained
@@ -68,7 +70,6 @@ _FOREIGN = (Cause.PROTOCOL, Cause.CLOSED_EARLY, Cause.MISSING_OBJECT, Cause.REDI
 _CANNOT_VERIFY = {*TLS_CAUSES, Cause.LOCAL} - {Cause.TLS_PLAINTEXT}
 # The main server works, so dropping it would only hide a wrong setting.
 _OF_SETTINGS = (*PASSWORD_CAUSES, Cause.NO_SUCH_DATABASE)
-_REJECTED_CERTIFICATE = (Cause.TLS_UNTRUSTED, Cause.TLS_EXPIRED, Cause.TLS_NAME)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -100,9 +101,9 @@ def _probe(target: Target, inference: Inference, attempt: Attempt) -> Verdict:
     if verdict.login_required and inference.no_login and not verdict.ready:
         # The application may take its password from elsewhere.
         return requires_login(verdict.seen)
-    fails_authority = inference.names_authority and verdict.cause in _REJECTED_CERTIFICATE
-    if verdict.cause in _CANNOT_VERIFY and not (fails_authority or verdict.shortage):
-        return _without_certificate(target, attempt, verdict)
+    is_certain = verdict.shortage or certificates.stops_application(verdict, inference)
+    if verdict.cause in _CANNOT_VERIFY and not is_certain:
+        return _without_certificate(target, inference, attempt, verdict)
     return verdict
 
 
@@ -225,14 +226,22 @@ def _log_in(target: Target, attempt: Attempt) -> Verdict:
     return ready(f"{attempt.accepted[-1]} accepts the login; no setting names a database")
 
 
-def _without_certificate(target: Target, attempt: Attempt, failure: Verdict) -> Verdict:
+def _without_certificate(
+    target: Target, inference: Inference, attempt: Attempt, failure: Verdict
+) -> Verdict:
     """Return the anonymous verdict on a server whose certificate the gate cannot verify."""
     way = f"write {_written(target)}#ca=PATH, or #insecure in place of #ca="
     if failure.cause is Cause.LOCAL:
         way = "give the gate access to the file"
     anonymous = without_credentials(target).without(CERT, SSLCERT, cert_key_option(target))
+    answer = anonymous_probe.probe(anonymous, attempt)
+    if not answer.ready:
+        return answer
+    session = attempt.sessions.get(target.host)
+    if session and (fault := certificates.fault_in(session, target, inference.named_check)):
+        return fault
     no_login = explained(failure.seen, f"to log in, {way}")
-    return _unchecked(anonymous_probe.probe(anonymous, attempt), no_login)
+    return certificates.awaiting_authority(target, failure) or _unchecked(answer, no_login)
 
 
 def _with_hint(target: Target, inference: Inference, attempt: Attempt, failure: Verdict) -> Verdict:
@@ -240,6 +249,10 @@ def _with_hint(target: Target, inference: Inference, attempt: Attempt, failure: 
     if failure.cause in PASSWORD_CAUSES and inference.empty_password:
         hint = f"the password in {inference.empty_password} is empty; set it, or check its Secret"
         return failure.replace(hint=hint)
+    if failure.cause in _OF_SETTINGS and (field := _unreplaced_field(target)):
+        return failure.replace(
+            hint=f"the {field} has a $(NAME) that nothing has replaced; {DEFINE_EARLIER}"
+        )
     if failure.cause is Cause.TLS_PLAINTEXT and inference.tls_settings:
         names = ", ".join(inference.tls_settings)
         return failure.replace(hint=f"turn TLS on at the server, or off in {names}")
@@ -264,6 +277,16 @@ def _with_hint(target: Target, inference: Inference, attempt: Attempt, failure: 
     if failure.cause in _OF_SETTINGS and target.use.writes is Writes.YES:
         return failure
     return hints.with_way_out(target, failure)
+
+
+def _unreplaced_field(target: Target) -> str:
+    """Return the part of the login that contains `$(NAME)`, or ""."""
+    fields = {
+        "user": target.login_user,
+        "password": target.password.reveal(),
+        "database": percent_decoded(target.path),
+    }
+    return next((field for field, text in fields.items() if re.search(UNREPLACED, text)), "")
 
 
 def _is_mongodb_host(target: Target) -> bool:

@@ -322,6 +322,7 @@ def _logging_in(
             user_may_be_password=_has_one_word(found) and not written.has(USER),
             lacks_tls_mode=not (server.has_separate_mode or _has_tls_mode(found, written)),
             names_authority=_names_authority(found, server),
+            named_check=min(found.demands.named_check, found.demands.tls),
             has_own_sslcert=bool(found.demands.sslcert) and not found.demands.inherits_sslcert,
         )
         try:

@@ -22,6 +22,8 @@ class SkipReason(StrEnum):
 
     LEFTOVER = "its setting seems to be a leftover"
     CREATED_BY_APPLICATION = "the application may create the database"
+    WRITTEN_BY_COMMAND = "the command may write that file"
+    STARTED_LATER = "this pod may start that server later"
     EMPTIED_BY_WORKER = "a worker may have to empty it"
     MEMCACHED = "Memcached stores nothing that must last"
     REPLICA = "it is probably a replica"
@@ -29,6 +31,10 @@ class SkipReason(StrEnum):
     # These two are only for a written `HOST:PORT`, whose user may want no more than an open port.
     SILENT_PORT = "its port is open, and may have another protocol"
     NEW_CLUSTER = "this pod may have to form the cluster"
+
+
+# These say only that nothing is at one address, so an alternative may still have the server.
+ABSENCES = (SkipReason.LEFTOVER, SkipReason.STARTED_LATER)
 
 
 def skip_reason(
@@ -60,7 +66,10 @@ def skip_reason(
     if target.scheme.name == "memcached":
         return SkipReason.MEMCACHED
     if failure.client_may_fix:
-        return SkipReason.CREATED_BY_APPLICATION
+        is_file = failure.cause is Cause.LOCAL
+        return SkipReason.WRITTEN_BY_COMMAND if is_file else SkipReason.CREATED_BY_APPLICATION
+    if target.use.may_start_later and not has_existed:
+        return SkipReason.STARTED_LATER
     # Docker's DNS may report a failure for a missing name, but silence proves nothing.
     is_unknown = failure.cause is Cause.RESOLVER_TIMEOUT
     if target.use.may_be_leftover and not (has_existed or is_unknown):
@@ -88,7 +97,7 @@ def seconds(target: Target, reason: SkipReason | None) -> float:
 
 def shows_host(target: Target, verdict: Verdict) -> bool:
     """Return True if a verdict shows that the target's host exists."""
-    if verdict.cause is Cause.REFUSED and target.use.is_own_container:
+    if verdict.cause is Cause.REFUSED and target.use.is_localhost:
         return False
     return verdict.cause not in LOOKUP_CAUSES
 

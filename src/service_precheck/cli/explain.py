@@ -5,10 +5,12 @@ from collections.abc import Mapping
 
 from service_precheck.arguments import ENV_FILE, FROM
 from service_precheck.auto.expand import discover_here
+from service_precheck.auto.localhost import Surroundings
 from service_precheck.auto.ports import with_protocols
 from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
 from service_precheck.report.explanation import explained, explained_auto
+from service_precheck.system.environment import detect_runtime
 from service_precheck.targets.auto import merged
 from service_precheck.targets.masking import mask
 from service_precheck.targets.option import Option
@@ -45,7 +47,9 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     written, of_auto = root.members, []
     if root.has_auto:
         auto = merged(root.members)
-        found, errors, _, advice = discover_here(root, request.environment)
+        # This subcommand connects to nothing, so it shows every server at `localhost`.
+        where = Surroundings(detect_runtime(request.environment), is_closed=lambda _: False)
+        found, errors, _, advice = discover_here(root, request.environment, where)
         written, of_auto = found.written, [explained_auto(auto, found, errors, advice)]
     blocks = [*(explained(with_protocols(node), files) for node in written), *of_auto]
     return print_result("\n\n".join(map("\n".join, blocks)) + "\n", 0)

@@ -76,6 +76,8 @@ class Demands(NamedTuple):
         with the password. Only for MariaDB.
     is_inherited: True if an environment variable has chosen `tls`, and not the string itself.
     inherits_sslcert: the same for `sslcert`.
+    named_check: the verification that a setting spells out, as `sslmode=verify-full` does. After a
+        mere `rediss://` or `ssl=true`, the application's code may verify less.
     """
 
     tls: Tls = Tls.UNSPECIFIED
@@ -93,6 +95,7 @@ class Demands(NamedTuple):
     password_proof: bool = False
     is_inherited: bool = False
     inherits_sslcert: bool = False
+    named_check: Tls = Tls.UNSPECIFIED
 
     def meets(self, other: Demands) -> bool:
         """Return True if these demands protect a password at least as well as the other ones."""
@@ -116,6 +119,7 @@ class Demands(NamedTuple):
         """Return these demands with the stricter mode of TLS, and with the files that they lack."""
         return self._replace(
             tls=max(self.tls, more.tls),
+            named_check=max(self.named_check, more.named_check),
             ca=self.ca or more.ca,
             cert=self.cert or more.cert,
             key=self.key if self.cert else more.key,

@@ -4,6 +4,9 @@ import re
 from collections.abc import Iterable
 from urllib.parse import unquote
 
+# The usual reason for a line break at the end of a value.
+ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `printf %s`"
+
 
 def percent_decoded(text: str) -> str:
     """Return `text` without its percent-encoding. Invalid UTF-8 becomes U+FFFD."""

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import partial
 from itertools import product
 
 from service_precheck.connections.connection import Connection, Remedy, Unsupported, doubt
@@ -17,7 +18,7 @@ from .servers.search import Guess
 from .settings.names import key_named
 from .settings.placeholders import is_placeholder
 from .settings.prefixes import prefixes_of
-from .settings.values import shown
+from .settings.values import Settings, shown
 from .tls_doubts.rules import MAX_COMPARED_SETTINGS, server_with_doubt
 from .tls_doubts.same_server import Mention, Mentions
 
@@ -32,7 +33,8 @@ def logins_for(
 
     Each comes with its share of the guess's settings.
     """
-    servers = _logins(mentions, guess, has_login) or _logins(mentions, guess, _may_be_trusted)[:1]
+    may_be_trusted = partial(_may_be_trusted, settings=mentions.index.settings)
+    servers = _logins(mentions, guess, has_login) or _logins(mentions, guess, may_be_trusted)[:1]
     if not servers:
         return []
     neighbours = [other for other in guesses if other != guess and other.places & guess.places]
@@ -80,10 +82,12 @@ def _has_own_account(connection: Connection) -> bool:
     return has_own_password and not (connection.is_inferred or sources.user)
 
 
-def _may_be_trusted(connection: Connection) -> bool:
+def _may_be_trusted(connection: Connection, settings: Settings) -> bool:
     """Return True for `postgres://app@db/shop`. Trying it without a password locks no account."""
     names = (connection.user, connection.database)
-    is_plain = not (connection.is_inferred or any(map(is_placeholder, names)))
+    is_variable = all(name in settings.variables for name in connection.sources.names)
+    has_placeholder = any(is_placeholder(name, is_variable=is_variable) for name in names)
+    is_plain = not (connection.is_inferred or has_placeholder)
     is_usable = is_plain and bool(connection.user) and not connection.unsupported
     return is_usable and connection.scheme == "postgresql"
 

@@ -244,7 +244,7 @@ class Branch(_BaseNode):
     def deciding_members(self) -> Iterator[Leaf]:
         """Yield the alternatives in a state of `one_minute` that speaks for the whole group."""
         for member in self.members if self.group.kind is GroupKind.ANY else ():
-            if isinstance(member, Leaf) and member.skip_reason not in (None, SkipReason.LEFTOVER):
+            if isinstance(member, Leaf) and member.skip_reason not in (None, *one_minute.ABSENCES):
                 yield member
 
     def outlook(self, ignore_deadline: bool) -> Outlook:

@@ -18,6 +18,7 @@ from .port_poll import PortPoller
 
 if TYPE_CHECKING:
     from .tls import Contexts
+    from .tls_settings import Session
 
 
 # A watch checks at this interval, in seconds, whether it was cancelled.
@@ -71,6 +72,8 @@ class Attempt:
         # The servers that have accepted a connection, and the first bytes from each of them.
         self.accepted: list[str] = []
         self.greetings: list[bytes] = []
+        # The last TLS session with each host.
+        self.sessions: dict[str, Session] = {}
         # The first IP address of each name to which the probe has tried to connect.
         self.resolved: dict[str, str] = {}
 
@@ -123,6 +126,7 @@ class Attempt:
         part.several_hosts = self.several_hosts
         part.accepted = self.accepted
         part.greetings = self.greetings
+        part.sessions = self.sessions
         part.resolved = self.resolved
         part.is_abandoned = self.is_abandoned
         part.sends_credentials = self.sends_credentials

@@ -266,7 +266,7 @@ class Stream:
             raise mask_host(_explained(error, channel), host) from None
         self._send(channel.take())
         self._tls = channel
-        self.session = channel.session()
+        self.session = self.attempt.sessions[host] = channel.session()
         return self.session
 
     def tls_client(self, settings: TlsSettings, host: str) -> TlsClient:

@@ -138,6 +138,7 @@ class TlsClient:
         days = self._days_left()
         self._check_min_days(days)
         sent = (certificate.public_bytes() for certificate in self._ssl_object.sent_chain())
+        alternative, common = self._certificate_names()
         return Session(
             version=self._ssl_object.version() or "",
             alpn=chosen,
@@ -145,6 +146,8 @@ class TlsClient:
             days=days,
             chain=tuple(map(ssl.PEM_cert_to_DER_cert, sent)),
             certificate_requested=self._ssl_object.certificate_requested,
+            alternative_names=tuple(alternative),
+            common_names=tuple(common),
         )
 
     def read(self, max_bytes: int) -> bytes | None:

@@ -36,6 +36,7 @@ class Session(NamedTuple):
         With `insecure`, only the server's own certificate counts.
     chain: the certificates that the server sent, in DER, starting with its own.
     certificate_requested: True if the server asked for a client certificate.
+    alternative_names, common_names: the names in the server's own certificate.
     """
 
     version: str
@@ -44,3 +45,5 @@ class Session(NamedTuple):
     days: int | None
     chain: tuple[bytes, ...] = ()
     certificate_requested: bool = False
+    alternative_names: tuple[str, ...] = ()
+    common_names: tuple[str, ...] = ()

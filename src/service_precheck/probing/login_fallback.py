@@ -11,10 +11,10 @@ import os
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import NO_PASSWORD
+from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.options.security import (
-    ECHO_ADDS_LINE_BREAK,
     MECHANISM,
     PASSWORD_ENV,
     PASSWORD_FILE,

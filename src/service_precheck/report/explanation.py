@@ -66,6 +66,8 @@ def explained_auto(
         yield from _lines("note", (note for target in leaves(node) for note in target.notes))
         if not next(leaves(node)).expects_writes:
             yield _line("note", "it seems to be a replica, so it need not take writes")
+        if next(leaves(node)).use.is_localhost:
+            yield _line("note", "if nothing listens at localhost, the gate may go on without it")
         yield from _withheld(next(leaves(node)))
     if not found.targets:
         yield _line("found", f"nothing; {advice}")

@@ -3,6 +3,8 @@
 from enum import Enum, auto
 from typing import NamedTuple
 
+from service_precheck.connections.demands import Tls
+
 
 class Check(Enum):
     """How much the gate checks at a server that discovery has found."""
@@ -38,7 +40,9 @@ class Use(NamedTuple):
     has_one_minute_rule: True if `auto.one_minute` applies.
     may_be_leftover: True if the settings have no password for the server.
     has_local_server: True if the application also has SQLite, or a server at a Unix socket.
-    is_own_container: True for `localhost` in a container.
+    is_localhost: True if a closed port does not show that the server exists.
+    may_start_later: True for `localhost` in a pod, which may start that server after this gate.
+    has_command: True if the application starts in the gate's own container, after the gate.
     inherited_from: for a written target that keeps the question about writes, the settings of the
         guess that it replaces.
     write_timeout: the seconds of `auto#timeout=`, which also limit that question.
@@ -49,7 +53,9 @@ class Use(NamedTuple):
     has_one_minute_rule: bool = False
     may_be_leftover: bool = False
     has_local_server: bool = False
-    is_own_container: bool = False
+    is_localhost: bool = False
+    may_start_later: bool = False
+    has_command: bool = False
     inherited_from: tuple[str, ...] = ()
     write_timeout: float | None = None
 
@@ -87,6 +93,7 @@ class Inference(NamedTuple):
     lacks_tls_mode: True if neither the settings nor the options choose how much TLS to require.
     has_own_sslcert: True if `#sslcert=` comes from the driver's string, and not from PGSSLCERT.
     names_authority: True if the settings name both a mode that verifies, and the authority's file.
+    named_check: how much of the certificate the application certainly verifies.
     spares_account: True if the gate must not use a method whose refusals can lock the account.
     """
 
@@ -103,3 +110,4 @@ class Inference(NamedTuple):
     names_authority: bool = False
     spares_account: bool = False
     is_bare: bool = False
+    named_check: Tls = Tls.UNSPECIFIED

@@ -54,6 +54,7 @@ def is_mariadb_jdbc(kind: Kind) -> bool:
 
 def take_demands(kind: Kind, given: Parameters) -> Demands:
     """Remove the parameters for security, which have `plain` names, and return their demands."""
+    named_check = _named_check(kind, given)
     ca = given.take("sslca", "serversslcert", "xtlsca", "sslcapath")
     if "sslaccept" in given:
         # In Prisma's URLs, `sslcert` is the file of the server's authority.
@@ -81,7 +82,21 @@ def take_demands(kind: Kind, given: Parameters) -> Demands:
         tls_1_3="1.3" in versions and "1.2" not in versions,
         key_retrieval=given.pop("allowpublickeyretrieval", default).lower() in ON,
         password_proof=_knows_password_proof(kind),
+        named_check=named_check,
     )
+
+
+def _named_check(kind: Kind, given: Parameters) -> Tls:
+    checks = [
+        tls for name, tls in _DEMANDING_SWITCHES.items() if given.get(name, "").lower() in _ON
+    ]
+    if (mode := plain(given.get("sslmode", ""))).startswith("verify"):
+        checks.append(_TLS.get(mode, Tls.UNSPECIFIED))
+    if given.get("sslaccept") == "strict" or (
+        kind.format is Format.GO and given.get("tls") == "true"
+    ):
+        checks.append(Tls.VERIFIED)
+    return max(checks, default=Tls.UNSPECIFIED)
 
 
 def _knows_password_proof(kind: Kind) -> bool:

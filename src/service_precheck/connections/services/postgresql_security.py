@@ -25,6 +25,7 @@ def take_demands(
     kind: Kind, given: Parameters, environment: Mapping[str, str], *, is_socket: bool
 ) -> tuple[Demands, list[str]]:
     """Remove the parameters for security. Return the demands, and the notes for the log."""
+    named_check = _named_check(kind, given, environment)
     own = _as_libpq(kind, given)
     demands, without_variables = libpq.demands(environment, own), libpq.demands({}, own)
     follows_variables = demands != without_variables
@@ -35,6 +36,7 @@ def take_demands(
         # The default file counts only now, because it must not turn TLS on.
         defaults = {"PGSSLROOTCERT": _default_file(environment, "root.crt")}
         demands = libpq.demands({**defaults, **environment}, own)
+    demands = demands._replace(named_check=named_check)
     if demands.sslcert and not demands.sslkey:
         demands = demands._replace(sslkey=_default_file(environment, "postgresql.key"))
     if (
@@ -54,6 +56,15 @@ def take_demands(
         is_inherited=without_variables.tls is Tls.UNSPECIFIED,
         inherits_sslcert=bool(demands.sslcert) and not without_variables.sslcert,
     ), [note]
+
+
+def _named_check(kind: Kind, given: Parameters, environment: Mapping[str, str]) -> Tls:
+    if given.get("sslaccept") == "strict":
+        return Tls.VERIFIED
+    reads_variables = kind.format not in (Format.JDBC, Format.R2DBC, Format.DOTNET)
+    default = environment.get("PGSSLMODE", "") if reads_variables else ""
+    mode = (given.get("sslmode") or given.get("ssl") or default).lower().replace("_", "-")
+    return libpq.MODES[mode] if mode in _VERIFYING else Tls.UNSPECIFIED
 
 
 def _default_file(environment: Mapping[str, str], name: str) -> str:

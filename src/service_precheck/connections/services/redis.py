@@ -97,11 +97,13 @@ def _take_demands(given: Parameters) -> Demands:
     tls = Tls.VERIFIED
     if given.take("ssl_check_hostname").lower() in OFF:
         tls = Tls.VERIFIED_CA
-    if given.take("ssl_cert_reqs").lower().removeprefix("cert_") == "none":
+    requirement = given.take("ssl_cert_reqs").lower().removeprefix("cert_")
+    if requirement == "none":
         tls = Tls.ENCRYPTED
     return Demands(
         tls,
         ca=given.take("ssl_ca_certs", "ssl_ca_path", "ssl[cafile]"),
         cert=given.take("ssl_certfile"),
         key=given.take("ssl_keyfile"),
+        named_check=Tls.VERIFIED_CA if requirement == "required" else Tls.UNSPECIFIED,
     )

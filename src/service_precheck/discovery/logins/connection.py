@@ -278,8 +278,8 @@ def _placeholders(
     )
     for field, text, source, remedy in fields:
         # The reader of a file has removed all quotes that are not a part of the value.
-        is_from_file = source in settings.files.values and source not in settings.variables
-        if is_placeholder(text) or (is_quoted(text) and not is_from_file):
+        is_variable = (source or sources.address[0]) in settings.variables
+        if is_placeholder(text, is_variable=is_variable) or (is_quoted(text) and is_variable):
             yield doubt(f"the {field} is in quotes, or is only a placeholder", remedy)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from service_precheck.catalogue.rows import Category
 from service_precheck.connections.kinds import is_sqlite
 from service_precheck.discovery.settings.names import Key
+from service_precheck.discovery.settings.placeholders import DEFINE_EARLIER, UNREPLACED
 from service_precheck.discovery.settings.values import Settings, shown
 from service_precheck.discovery.settings.words import CATEGORIES
 
@@ -13,8 +14,6 @@ from .addresses import Broken
 
 _EMBEDDED_URLS = ("jdbc:h2:", "jdbc:hsqldb:", "jdbc:derby:", "duckdb:")
 _EMBEDDED_DATABASE = r"(?i)sqlite|^file:|:memory:|\.(db3?|duckdb)(;|$)"
-# Kubernetes keeps this text if no earlier variable has the name.
-_UNREPLACED = r"\$\([A-Za-z_][\w.-]*\)"
 # Go's templates write these for a value that is not set.
 _UNSET_IN_TEMPLATE = ("<no value>", "<nil>")
 _PORT_WITHOUT_HOST = r"[\w+:-]+://([^/]*@)?:\d*([/?]|$)"
@@ -45,9 +44,8 @@ def broken_address(settings: Settings, name: str, ports: Iterable[str]) -> Broke
         subject = "it" if part == name else shown(part)
         # A password may contain any text.
         address = settings.values[part].rpartition("@")[2]
-        if re.search(_UNREPLACED, address):
-            advice = "define NAME before it in the container's env, or in envFrom"
-            return Broken(f"{subject} has a $(NAME) that nothing has replaced", advice)
+        if re.search(UNREPLACED, address):
+            return Broken(f"{subject} has a $(NAME) that nothing has replaced", DEFINE_EARLIER)
         if mark := next((mark for mark in _UNSET_IN_TEMPLATE if mark in address), ""):
             return Broken(f"{subject} contains {mark}", "set the value that its template needs")
         port = re.search(_PORT, address) if part != name or "@" in settings.values[part] else None

@@ -1,5 +1,6 @@
 """Search the settings for servers, except for those that the user or the pod rules out."""
 
+import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable
 from fnmatch import fnmatchcase
@@ -9,6 +10,7 @@ from service_precheck.catalogue.lookup import service_named
 from service_precheck.connections.connection import Connection
 from service_precheck.connections.demands import Demands, Tls
 from service_precheck.connections.hosts import Host
+from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.discovery.settings.values import shown
 from service_precheck.net.addresses import host_port, is_address
 
@@ -28,6 +30,8 @@ MAX_TARGETS = 50
 REPLACED = "an explicit target replaces it"
 _IGNORED = "#ignore= drops it"
 _CACHES = ("redis", "sentinel", "memcached")
+# Many clients strip a URL, a port or the items of a list, but they look up a host as it is.
+_HOST_WITH_LINE_BREAK = r"[\w.-]+[\r\n]+"
 
 
 class Guess(NamedTuple):
@@ -45,6 +49,11 @@ class Guess(NamedTuple):
     def hosts(self) -> set[str]:
         """The hosts, without their ports."""
         return {host for host, _ in self.places}
+
+    @property
+    def is_localhost(self) -> bool:
+        """True if all addresses are those of `localhost`."""
+        return all(map(is_loopback, self.hosts))
 
     @property
     def is_cache(self) -> bool:
@@ -80,6 +89,9 @@ def search(
                 guess = Guess(_wanted(name, addresses, ignored, pod), (name,))
                 if shown(name) in explicit or not guess.places.isdisjoint(explicit):
                     raise Replaced(REPLACED)
+                if re.fullmatch(_HOST_WITH_LINE_BREAK, index.settings.variables.get(name, "")):
+                    advice = f"remove it; {ECHO_ADDS_LINE_BREAK}"
+                    raise Broken("its host ends with a line break", advice)
                 _add(guess, guesses)
         except Skip as reason:
             is_dropped = reason.needs_attention and _matches(ignored, name)
@@ -102,10 +114,13 @@ def _wanted(
     wanted = [address for address in addresses if not _is_ignored(name, address, ignored)]
     if not wanted:
         raise Unneeded(_IGNORED)
+    # The caller decides about a server that is only at `localhost`.
+    is_mixed = not all(is_loopback(address.host) for address in wanted)
     for host in (address.host for address in wanted):
         if host in ("0.0.0.0", "::"):
             raise Unneeded("it is an address to listen on")
-        if pod is not None and (is_loopback(host) or host in pod or host.partition(".")[0] in pod):
+        is_own_name = not {host, host.partition(".")[0]}.isdisjoint(pod or ())
+        if pod is not None and (is_mixed if is_loopback(host) else is_own_name):
             raise OutOfReach("it names this pod")
     return wanted[:MAX_ALTERNATIVES]
 

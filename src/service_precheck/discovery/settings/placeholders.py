@@ -18,6 +18,9 @@ _PLACEHOLDERS = (
     r"(aws|gcp|azure)?[:-]?(secretsmanager|secretmanager|ssm|kms):.*",  # wrappers for these clouds
     r"(>>)?(vault|bao):[^#]*#.*|<path:.*>",  # Bank-Vaults, and Argo CD's plugin for Vault
 )
+# Kubernetes keeps this text if no earlier variable has the name.
+UNREPLACED = r"\$\([A-Za-z_][\w.-]*\)"
+DEFINE_EARLIER = "define NAME before it in the container's env, or in envFrom"
 
 
 def has_reference(text: str) -> bool:
@@ -30,7 +33,12 @@ def is_quoted(value: str) -> bool:
     return bool(re.fullmatch(r"""(".*"|'.*')\n?""", value))
 
 
-def is_placeholder(value: str) -> bool:
-    """Return True if a user, a password or a database only refers to the real one."""
+def is_placeholder(value: str, *, is_variable: bool = False) -> bool:
+    """Return True if a user, a password or a database only refers to the real one.
+
+    In a real variable, `$(NAME)` does not count, because the application sends it as it is.
+    """
+    if is_variable and re.fullmatch(f"{UNREPLACED}(.*{UNREPLACED})?\n?", value):
+        return False
     # A block in YAML ends with a line break.
     return bool(re.fullmatch("|".join(_PLACEHOLDERS), value.removesuffix("\n")))

@@ -197,7 +197,7 @@ def interpret(settings: Iterable[TlsSetting], own: Tls = Tls.UNSPECIFIED) -> Sep
     switches = _names(readings, _Effect.MODE, _Effect.SWITCHES_ON)
     checks = _names(readings, _Effect.LAX_CHECK, _Effect.STRICT_CHECK)
     return SeparateTls(
-        Demands(tls, ca, cert=cert, key=key),
+        Demands(tls, ca, cert=cert, key=key, named_check=_named_check(readings)),
         names=(*switches, *file_names, *checks),
         unknown=unknown,
         # If the address itself demands TLS, no switch can turn that off.
@@ -295,6 +295,14 @@ def _demanded(mode: Tls, readings: list[_Reading], files: Collection[_Ending]) -
         return Tls.UNSPECIFIED
     accepts_any_certificate = _names(readings, _Effect.LAX_CHECK) and not is_strict
     return max(mode, Tls.ENCRYPTED if accepts_any_certificate else Tls.VERIFIED)
+
+
+def _named_check(readings: list[_Reading]) -> Tls:
+    if _names(readings, _Effect.LAX_CHECK):
+        return Tls.UNSPECIFIED
+    # Some drivers have a second switch for the name.
+    of_switch = Tls.VERIFIED_CA if _names(readings, _Effect.STRICT_CHECK) else Tls.UNSPECIFIED
+    return max([of_switch, *(reading.mode for reading in readings)])
 
 
 def _contradiction(readings: list[_Reading]) -> tuple[str, str] | None:

@@ -43,7 +43,7 @@ def wait_once(
         found = error.errors[0]
         raise invalid(f"the timeout of {source}: {found.problem}", found.correction) from None
     written = parse_all(places.items(), os.environ, allows_skipping=True)
-    root = expanded(written, os.environ)
+    root = expanded(written, os.environ, has_command=True)
     if root.notes and not root.members:
         show(f"precheck: auto: {root.notes[-1]}")
     for node in root.members:

@@ -12,10 +12,11 @@ from service_precheck.core.file_settings import (
     FileSettings,
     Incomplete,
 )
+from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
 from service_precheck.targets.option import is_usual_name
-from service_precheck.targets.options.security import ECHO_ADDS_LINE_BREAK, PASSWORD_ENV
+from service_precheck.targets.options.security import PASSWORD_ENV
 from service_precheck.targets.syntax.template import OptionTemplate, Phrase, Place, Variable
 
 # Kubernetes sets `DB_PORT` to such a value for the Service `db`. The group is the port.

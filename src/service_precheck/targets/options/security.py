@@ -164,8 +164,6 @@ SESSION_TOKEN_ENV = Option(
     "an environment variable that contains the session token of temporary keys",
     "",
 )
-# The usual reason for a line break at the end of a value.
-ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `printf %s`"
 # Ready verdicts contain this text if the target has no credentials.
 NO_LOGIN = "no credentials given"
 # Ends the ready verdict if a pooler or a proxy has refused the user that the gate has invented.

@@ -1,8 +1,10 @@
 """Prove from the manifests that `auto` will end a gate with status 2."""
 
 from service_precheck.auto.found_targets import Discovery, discover
+from service_precheck.auto.localhost import Surroundings
 from service_precheck.auto.rejections import errors_in
 from service_precheck.core.errors import InvalidInput
+from service_precheck.core.runtime import Runtime
 from service_precheck.discovery.servers.addresses import Broken
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.model.api.injection import is_injected, is_opened
@@ -10,6 +12,7 @@ from service_precheck.stack.model.containers.discovered import guessed_targets
 from service_precheck.stack.model.containers.gates import gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.containers.shown_settings import ShownSettings, shown_settings
+from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.targets.auto import FILE, LOGIN
 from service_precheck.targets.target import Target
 
@@ -37,7 +40,13 @@ def provable_settings(container: ResolvedContainer) -> ShownSettings | None:
 def discover_in(auto: Target, values: dict[str, str], container: ResolvedContainer) -> Discovery:
     """Return the servers in some variables of a gate. A login does not change which there are."""
     auto = auto.with_option(LOGIN, False)
-    return discover(values, auto, (), container.workload.pod_names)
+    # Only a sidecar can listen at `localhost` before an init container has ended.
+    is_alone = (
+        container.where is Where.INIT
+        and Where.SIDECAR not in container.workload.containers.values()
+    )
+    where = Surroundings(Runtime.POD, is_closed=lambda _: is_alone)
+    return discover(values, auto, (), container.workload.pod_names, where=where)
 
 
 def is_undecided(container: ResolvedContainer) -> bool:

@@ -1,0 +1,68 @@
+"""Decide what a closed port at `localhost` means. The gate checks an open one like any server.
+
+Such a setting may name a sidecar, a server that has not started yet, or only a framework's default.
+
+| the gate runs | with a password | without one |
+|---|---|---|
+| on a machine | wait | a leftover, for `one_minute` |
+| in a container | wait | skip it |
+| in a pod, with a command | wait for a minute | skip it |
+| in a pod, without a command | skip it | skip it |
+
+An init container must not wait, because the pod starts its ordinary containers only after it.
+"""
+
+import socket
+from collections.abc import Callable
+from typing import NamedTuple
+
+from service_precheck.core.runtime import Runtime
+from service_precheck.discovery.servers.addresses import Address, OutOfReach, Skip
+from service_precheck.discovery.servers.search import Guess
+from service_precheck.net.addresses import is_address
+
+# The kernel answers at once, unless the server's queue is full.
+CONNECT_SECONDS = 1.0
+
+
+class Surroundings(NamedTuple):
+    """Where the gate runs.
+
+    has_command: True if the application starts in the gate's own container, after the gate.
+    is_monitor: True if the application runs, or starts without waiting for us.
+    is_closed: returns True if nothing listens at an address of `localhost`.
+    """
+
+    runtime: Runtime
+    is_closed: Callable[[Address], bool]
+    has_command: bool = False
+    is_monitor: bool = False
+
+
+def reason_to_skip(
+    guess: Guess, where: Surroundings, *, has_password: bool, is_required: bool
+) -> Skip | None:
+    """Return why the gate leaves out a server at `localhost`, or None."""
+    match where.runtime:
+        case Runtime.POD:
+            may_skip = not (has_password and (where.has_command or where.is_monitor))
+        case Runtime.CONTAINER:
+            may_skip = not (has_password or is_required)
+        case _:
+            may_skip = False
+    if may_skip and all(map(where.is_closed, guess.addresses)):
+        return OutOfReach(f"it names this {where.runtime}, in which nothing listens at its port")
+    return None
+
+
+def is_closed(address: Address) -> bool:
+    """Return True if no connection to an address of `localhost` succeeds."""
+    for host in (address.host,) if is_address(address.host) else ("127.0.0.1", "::1"):
+        try:
+            socket.create_connection((host, address.port or 0), CONNECT_SECONDS).close()
+        except TimeoutError:
+            return False
+        except OSError:
+            continue
+        return False
+    return True
