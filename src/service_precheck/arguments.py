@@ -44,7 +44,7 @@ GATE_OPTIONS = (
     Option(
         "timeout",
         DURATION,
-        "give up after this long (default: wait forever)",
+        "give up after this long (default: 5m if $CI is true, and otherwise wait forever)",
     ),
     Option(
         "interval",

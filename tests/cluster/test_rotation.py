@@ -65,7 +65,7 @@ def test_a_corrected_secret(namespace: Namespace) -> None:
     log = namespace.kubectl("logs", "deployment/policy", "--container=precheck", "--previous")
     answer = why(namespace)
     assert "restarting after 2 min" in log
-    assert "after two minutes with a refused password" in answer
+    assert "a password stays refused" in answer
     assert "secret/db" in answer
     assert OLD_PASSWORD not in log + answer + namespace.kubectl("get", "pods", "--output=json")
 

@@ -6,7 +6,7 @@ import pytest
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
-from service_precheck.engine.gate import RESTART_SECONDS
+from service_precheck.engine.gate import LATE_RESTART_SECONDS, RESTART_SECONDS
 from service_precheck.engine.state import ExitStatus, Outcome
 from service_precheck.reading import parse_all
 from service_precheck.report import words
@@ -84,7 +84,7 @@ def test_it_exits_for_nothing_else(sim: Simulation, texts: list[str]) -> None:
 
 @pytest.mark.parametrize("settings", [{"is_restarted": False}, {"timeout": 2 * END}])
 def test_other_gates_keep_waiting(sim: Simulation, settings: dict[str, bool]) -> None:
-    """An exit would fail a Job, or would keep the gate's timeout from ever expiring."""
+    """Nothing restarts a gate outside a pod, and a timeout must be able to expire."""
     assert run(sim, TARGET, **settings).opened_by_hand
 
 
@@ -131,3 +131,17 @@ def test_passwords_from_variables(text: str, expected: bool) -> None:
     }
     targets = leaves(parse_all([(text, "")], variables))
     assert {target.has_password_from_variable for target in targets} == {expected}
+
+
+def test_a_job_exits_after_ten_minutes_of_refusals(sim: Simulation) -> None:
+    """The time before the first of an unbroken series of refusals does not count."""
+    sim.script("a", lambda time: DOWN if 300 < time < 900 else REFUSED)
+    outcome = run(sim, TARGET, is_restarted=False, is_in_pod=True)
+    assert outcome.status is ExitStatus.RESTART
+    assert 900 + LATE_RESTART_SECONDS <= outcome.waited < 900 + LATE_RESTART_SECONDS + 35
+
+
+@pytest.mark.parametrize("text", ["x://a#password-file=/password", f"{TARGET}#timeout=2h"])
+def test_a_job_keeps_its_retries(sim: Simulation, text: str) -> None:
+    """A file is always current, and a timeout must be able to expire."""
+    assert run(sim, text, is_restarted=False, is_in_pod=True).opened_by_hand

@@ -34,7 +34,7 @@ from service_precheck.targets.advice.foreign_syntax import foreign_start
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
-from . import ready_file
+from . import ci_timeout, ready_file
 from .annotations import reason_to_open, unparsed_targets
 from .handover import candidates, execute
 from .printing import wrapped_for_terminal
@@ -75,7 +75,7 @@ exit status:
   1      a target has failed, so the gate stopped waiting
   2      invalid input
   70     an internal error in the gate
-  75     a gate in a pod restarts, to read its variables again
+  75     a gate in a pod ends, to read its variables again
   124    the timeout expired
   126    COMMAND cannot be executed
   127    COMMAND was not found
@@ -122,6 +122,8 @@ def run(
         return ExitStatus.OPEN
     if not parsed.errors and (reason := reason_to_open(parsed.options["annotations"])):
         return _open_unchecked(reason, parsed.options)
+    # Only the real variable counts. People put it into `.env` to keep a tool from asking questions.
+    is_in_ci = ci_timeout.is_in_ci(environment)
     try:
         if paths := parsed.options[ENV_FILE.name]:
             from . import env_files  # noqa: PLC0415 it loads a library
@@ -134,8 +136,9 @@ def run(
         request = read_request(
             SYNTAX.program, arguments, parsed, environment, probed=True, allows_skipping=True
         )
-        root = expanded(request.root, environment)
-        return _wait_and_open(request._replace(root=root), arguments)
+        root = expanded(request.root, environment, has_command=bool(request.command))
+        has_ci_timeout = is_in_ci and ci_timeout.applies(request)
+        return _wait_and_open(request._replace(root=root), arguments, has_ci_timeout=has_ci_timeout)
     except UsageError as error:
         return report_errors(error, parsed.options)
     except TimeoutError as error:
@@ -151,17 +154,19 @@ def _open_unchecked(reason: str, options: Mapping[str, Any]) -> ExitStatus:
     return ExitStatus.OPEN
 
 
-def _wait_and_open(request: Request, arguments: list[str]) -> ExitStatus:
+def _wait_and_open(request: Request, arguments: list[str], *, has_ci_timeout: bool) -> ExitStatus:
     """Wait, and then stay, run the command or return. Raises UsageError."""
     path = request.options["ready-file"]
     if path:
         ready_file.prepare(path)
     outcome = wait(
         request.root,
-        request.options,
+        request.options | ({"timeout": ci_timeout.SECONDS} if has_ci_timeout else {}),
         lambda target: _missing_dashes(target, arguments, request),
         keeps_result=_owns_termination_log(request),
     )
+    if has_ci_timeout and outcome.status is ExitStatus.TIMED_OUT:
+        _write_note(ci_timeout.NOTE)
     if outcome.ready and path:
         return ready_file.stay(path, outcome.states)
     if outcome.ready and request.command:
@@ -200,6 +205,7 @@ def wait(
             options["interval"],
             options["keep-waiting"],
             is_restarted=is_restarted(folder, os.environ),
+            is_in_pod=bool(folder) or detect_runtime() is Runtime.POD,
         ),
         formats.choose(
             options["output"],

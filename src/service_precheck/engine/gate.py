@@ -10,6 +10,9 @@ it with fresh variables. So a gate that `is_restarted` exits once a server has r
 from its variables for two minutes, or has required one that these variables lack. An address may be
 wrong, too, so it also exits if a server from its variables has not worked for ten minutes. It never
 does so for a target with a timeout, which would then start again, and never expire.
+
+In any other pod, an exit may use up one of a Job's retries. So that gate exits only after ten
+minutes of unbroken refusals. An application without a gate would have used up all retries by then.
 """
 
 import os
@@ -236,14 +239,16 @@ class Gate:
 
     def _may_have_old_variables(self, leaf: Leaf, verdict: Verdict) -> bool:
         """Return True if a leaf blocks the gate for ever, unless its variables have changed."""
-        if not self.settings.is_restarted or self.settings.timeout is not None:
+        is_restarted = self.settings.is_restarted
+        if not (is_restarted or self.settings.is_in_pod) or self.settings.timeout is not None:
             return False
         target = leaf.plan.target
         rejected_for = leaf.checked - self._rejected_since.get(leaf, leaf.checked)
-        is_rejected = target.has_password_from_variable and rejected_for >= RESTART_SECONDS
+        patience = RESTART_SECONDS if is_restarted else LATE_RESTART_SECONDS
+        is_rejected = target.has_password_from_variable and rejected_for >= patience
         has_settings = target.found_in or (target.inference and target.inference.settings)
         is_unproven = not (leaf.has_worked or leaf.skip_reason or verdict.cause in _AFTER_LOGIN)
-        is_late = leaf.checked - self.begun >= LATE_RESTART_SECONDS
+        is_late = is_restarted and leaf.checked - self.begun >= LATE_RESTART_SECONDS
         if not (is_rejected or (has_settings and is_unproven and is_late)):
             return False
         if leaf.plan.optional or not leaf.plan.must_be_ready:

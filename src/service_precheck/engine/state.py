@@ -37,7 +37,8 @@ class GateSettings(NamedTuple):
 
     `timeout` is None for no timeout, and `interval` is None for the delays of the schedule. With
     `once`, the gate probes each target only once. `is_restarted` means that something starts the
-    gate again if it exits, with the present values of its variables.
+    gate again if it exits, with the present values of its variables. `is_in_pod` is also True
+    if Kubernetes does so only a few times, as in a Job.
     """
 
     timeout: float | None = None
@@ -45,6 +46,7 @@ class GateSettings(NamedTuple):
     keep_waiting: bool = False
     once: bool = False
     is_restarted: bool = False
+    is_in_pod: bool = False
 
 
 class State(Immutable):

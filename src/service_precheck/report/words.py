@@ -227,7 +227,7 @@ def advice(outcome: Outcome) -> str:
     if not blocking(outcome.states):
         action = "raise --timeout, because the gate checks targets once more before it opens"
     if outcome.status is ExitStatus.RESTART:
-        action = "correct the Secret or the server; the kubelet restarts the gate on its own"
+        action = "correct the Secret or the server; Kubernetes restarts the gate on its own"
     return f"{command_name()} exits with status {outcome.status}. What to do: {action}"
 
 

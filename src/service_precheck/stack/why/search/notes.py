@@ -188,8 +188,8 @@ def restarted_gates(cluster: Cluster, shown: list[Explanation]) -> list[str]:
             if any(gate.exit_code == ExitStatus.RESTART for gate in gates):
                 names.add(pod.name)
     title = (
-        "The gates of these pods restart to read a corrected Secret or ConfigMap, after two "
-        "minutes with a refused password, or ten with a server that has never worked; "
+        "The gates of these pods restart to read a corrected Secret or ConfigMap, if a "
+        "password stays refused, or a server has never worked; "
         "to skip a back-off of up to 5 min, delete the pods"
     )
     return _note(title, sorted(names))
