@@ -125,3 +125,13 @@ def test_a_hidden_table_is_not_gone(tmp_path: Path, code: str, option: str, text
     target = f"not(odd+db://db/{code}{option}#attempt-timeout=50s)"
     done = run("check", target, command=PRECHECK, env={"PYTHONPATH": str(tmp_path)})
     assert text in " ".join(done.stdout.split())
+
+
+def test_sqlite_leaves_no_log_behind(tmp_path: Path, ask: Ask) -> None:
+    """An application with another user could not write to these files. An open log counts."""
+    file = tmp_path / "shop.db"
+    with closing(sqlite3.connect(file)) as application:
+        application.executescript("PRAGMA journal_mode=wal; CREATE TABLE orders (id)")
+        assert ask(f"sqlite:///{file}#table=orders", 30).ready
+    assert ask(f"sqlite:///{file}#table=orders", 30).ready
+    assert list(tmp_path.iterdir()) == [file]

@@ -80,9 +80,22 @@ def _engine(url: sa.URL) -> sa.Engine:
             raise blocked(Cause.NO_SUCH_DATABASE, f"{file} does not exist")
         if backend == "sqlite":
             url = url.set(database=file.as_uri()).update_query_dict({"uri": "true", "mode": "ro"})
+            if _is_closed_wal(file):
+                # SQLite would leave two files of our user, which the application cannot write to.
+                url = url.update_query_dict({"immutable": "1"})
         elif backend == "duckdb":
             arguments["read_only"] = True
     return sa.create_engine(url, poolclass=sa.NullPool, connect_args=arguments)
+
+
+def _is_closed_wal(file: Path) -> bool:
+    """Return True for an SQLite database with a write-ahead log, if nobody has it open."""
+    if not file.is_file() or not os.access(file, os.R_OK):
+        return False
+    with file.open("rb") as content:
+        # See "File format version numbers" in SQLite's documentation.
+        uses_wal = content.read(19)[18:] == b"\2"
+    return uses_wal and not os.path.exists(f"{file}-wal")
 
 
 def _configure_freetds(ca: str) -> None:
