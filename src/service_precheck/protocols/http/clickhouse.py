@@ -5,6 +5,7 @@ any setting, which a user with a read-only profile could not change.
 """
 
 import re
+import secrets
 from collections.abc import Iterable
 from urllib.parse import quote
 
@@ -36,7 +37,19 @@ _CAUSES = {
     **dict.fromkeys((192, 193, 194, 516), Cause.AUTH_REFUSED),
     **dict.fromkeys((164, 195, 291, 497), Cause.FORBIDDEN),
     **dict.fromkeys((201, 202, 241), Cause.OVERLOADED),
+    # A query with the same ID is still running.
+    216: Cause.NO_REPLY,
 }
+
+
+class _QueryId:
+    """The ID of a target's `#query=` in all attempts, so that the server runs one at a time.
+
+    A slow query goes on after its client has left. Several would use up the user's limit.
+    """
+
+    def __init__(self) -> None:
+        self.text = f"precheck-{secrets.token_hex(8)}"
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -63,6 +76,8 @@ def _query(target: Target, attempt: Attempt, query: str) -> tuple[str, list[obje
     path = f"/?default_format=JSONCompact&query={quote(query)}"
     if database := percent_decoded(target.path[1:]):
         path += f"&database={quote(database)}"
+    if query == target[QUERY]:
+        path += f"&query_id={attempt.state(_QueryId).text}"
     response, body, is_whole = fetch(target, attempt, "GET", path, login, _PORT_HINT)
     reply = json.parse_object(body) or {}
     # A query can fail after the server has sent the status and some rows.

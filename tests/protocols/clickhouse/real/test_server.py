@@ -93,3 +93,12 @@ def test_tls_and_native_ports(server: ClickHouse, ask: Ask, authority: Authority
     assert ask(f"{url(server.https)}?secure=true").cause == "tls-untrusted"
     for target in (url(server.native), url(server.native_tls), url(server.native_tls) + trust):
         assert "use the HTTP port (8123" in ask(target).hint
+
+
+def test_a_slow_query_runs_only_once(server: ClickHouse) -> None:
+    """The queries of earlier attempts do not pile up until the application cannot run its own."""
+    query = "SELECT count() FROM numbers(700000) WHERE sleep(2) = 0"
+    with Gate("--verbose", f"{url(server.http)}#attempt-timeout=1s#query={query}") as gate:
+        gate.wait_output("Code: 216")
+        running = "SELECT count() FROM system.processes WHERE query_id LIKE 'precheck-%'"
+        assert server.query(running) == "1"
