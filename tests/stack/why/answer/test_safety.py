@@ -131,3 +131,18 @@ def test_a_password_from_the_spec_in_an_event():
             spec = resource["spec"].get("template", resource)["spec"]
             spec["containers"][0] |= variable("SMB_PASS", START)
     assert "***@files failed" in snapshot.text("shop")
+
+
+@pytest.mark.parametrize("password", ["--Xk29sLq7", "$ECRETWORD", "/Xk2/9sLq7"])
+def test_a_password_that_resembles_something_else(password):
+    """Only a command has flags and a shell's variables."""
+    assert password not in answer_with(variable("DB_PASSWORD", password), f"error: {password}")
+
+
+def test_the_name_of_a_secret_stays():
+    """It may be the object that is missing."""
+    fields = {
+        "args": ["--tls-secret", "web-certs"],
+        "envFrom": [{"secretRef": {"name": "web-certs"}}],
+    }
+    assert "cannot read web-certs" in answer_with(fields, "error: cannot read web-certs")

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from itertools import chain, filterfalse, islice
 from urllib.parse import unquote
 
 from service_precheck.core.redaction import Redactor
@@ -13,15 +14,18 @@ from service_precheck.stack.model.objects.workloads import Workload
 
 # Only the start of a longer value or command counts.
 MAX_TEXT_LENGTH = 16_384
+MAX_SECRETS_IN_TEXT = 100
 # The password in `SCHEME://USER:PASSWORD@`, and in Go's `USER:PASSWORD@tcp(db)`
-_IN_URL = re.compile(r"(?:://[^\s:/@]*+:|^[\w.-]++:(?!//))(\S+)@(?!sha256:)")
+_IN_URL = re.compile(r"(?:://[^\s:/@]*+:|^[\w.-]++:(?!//))(\S{1,512})@(?!sha256:)")
 # `password=x`, `"password": "x"` and `--password x`
 _NAMED = re.compile(
     r"""(?<![\w.-])(?P<name>--[\w-]++(?= )|[\w.-]++(?=\s?=|":))(?:\s?=\s?|":\s?|\s)"""
-    r"""(?="(?P<double>[^"]*)"|'(?P<single>[^']*)'|(?P<plain>[^\s;&"']+))"""
+    r"""(?="(?P<double>[^"]*)"|'(?P<single>[^']*)'|(?P<plain>[^\s;&"']{1,512}))"""
 )
 # Such a value only shows where a secret is.
-_POINTER = re.compile(r"\w+://.*|\$\(\w+\)|\$\{\w+\}|\$[A-Z_]+|--.*")
+_POINTER = re.compile(r"\w+://.*|\$\(\w+\)|\$\{\w+\}")
+# In a command, the same goes for a shell's variable. A flag without a value precedes the next one.
+_IN_COMMAND = re.compile(r"\$[A-Za-z_]\w*|--.*")
 
 
 def without_known_secrets(text: str, workload: Workload) -> str:
@@ -34,20 +38,30 @@ def _redactor(workload: Workload) -> Redactor:
     # A container may repeat the secret of another one, as a proxy's client does.
     found = {secret for container in workload.containers for secret in _secrets_in(container)}
     # Almost every text contains a short value, such as `true`.
-    return Redactor([secret for secret in found if len(secret) > MAX_UNMASKED_LENGTH], public="")
+    secrets = [secret for secret in found if len(secret) > MAX_UNMASKED_LENGTH]
+    # `--tls-secret web-certs` only names an object, which an event may report as missing.
+    return Redactor(secrets, public=" ".join(source.name for source in workload.sources))
 
 
 def _secrets_in(container: Container) -> Iterator[str]:
-    named = [(variable.name, variable.value or "") for variable in container.env]
-    texts = [*(value for _, value in named), " ".join(container.words)]
-    for text in (text[:MAX_TEXT_LENGTH] for text in texts):
-        for password in _IN_URL.findall(text):
-            if not _POINTER.fullmatch(password):
-                yield from (password, unquote(password))
-        for found in _NAMED.finditer(text):
-            named.append(
-                (found["name"], found["double"] or found["single"] or found["plain"] or "")
-            )
-    for name, value in named:
-        if is_probably_secret(name) and not (is_path(value) or _POINTER.fullmatch(value)):
+    for variable in container.env:
+        value = variable.value or ""
+        if is_probably_secret(variable.name) and not _is_pointer(value):
             yield value
+        yield from _secrets_inside(value)
+    in_command = _secrets_inside(" ".join(container.words))
+    yield from (secret for secret in in_command if not _IN_COMMAND.fullmatch(secret))
+
+
+def _secrets_inside(text: str) -> Iterator[str]:
+    """Yield the secrets in a URL, a connection string, JSON or a command line."""
+    text = text[:MAX_TEXT_LENGTH]
+    passwords = _IN_URL.findall(text)
+    named = (found for found in _NAMED.finditer(text) if is_probably_secret(found["name"]))
+    values = (found["double"] or found["single"] or found["plain"] or "" for found in named)
+    secrets = chain(passwords, map(unquote, passwords), values)
+    yield from islice(filterfalse(_is_pointer, secrets), MAX_SECRETS_IN_TEXT)
+
+
+def _is_pointer(value: str) -> bool:
+    return is_path(value) or bool(_POINTER.fullmatch(value))
