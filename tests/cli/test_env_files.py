@@ -161,7 +161,7 @@ def test_the_advice_for_a_missing_password(target):
 
         def output(*targets):
             done = call("check", target, *targets, env={"REDIS_HOST": server.address})
-            assert "there is no password" in done.stdout
+            assert "does not log in" in done.stdout
             return done.stdout
 
         Path("other.env").touch()
@@ -199,6 +199,15 @@ def test_a_file_that_the_variables_outrank(other, warns, folder):
     assert (f"outrank {folder}{other};" in warning) == warns
     assert (f"auto#file={folder}.env " in warning) == warns
     assert not call(*arguments, f"--env-file=./{folder}{other}").stderr
+
+
+@pytest.mark.slow
+def test_only_a_command_gets_the_warning():
+    """Without one, no other file is in danger."""
+    Path(".env").touch()
+    Path(".env.test").touch()
+    assert "outrank .env.test" in run("--env-file=.env", "localhost", "--", "true").stderr
+    assert "outrank" not in run("--env-file=.env", "localhost").stderr
 
 
 @pytest.mark.parametrize("saved", [way for way in SAVED if way != "empty lines"])

@@ -21,7 +21,8 @@ OPTION = "--env-file"
 _PREFERRED_FILE = r"\.env\..+|phpunit(\.dist)?\.xml(\.dist)?"
 # No program loads these templates, copies and encrypted files.
 _UNUSED_FILE = (
-    r"\.env.*\.(example|sample|template|tmpl|tpl|dist|schema|bak|backup|old|orig|sw.|enc)"
+    r"\.env.*\.(example|sample|template|tmpl|tpl|dist|schema|bak|backup|old|orig|sw."
+    r"|enc|vault|keys)"
 )
 
 
@@ -45,7 +46,6 @@ def load(
         except InvalidText as error:
             error.correction += "; for other formats, write auto#file=PATH"
             raise error.in_file(mask(path), OPTION) from None
-    _warn_about_outranked(paths)
     # The option's own variable keeps the advice from proposing it again.
     result = {**loaded, **environment, variable(ENV_FILE): paths[-1]}
     for name, value in loaded.items():
@@ -59,13 +59,13 @@ def load(
     return result
 
 
-def _warn_about_outranked(paths: Sequence[str]) -> None:
+def warn_about_outranked(paths: Sequence[str]) -> None:
     """Warn if a command would ignore a file such as `.env.test`, and so use the wrong database."""
     named = set(map(os.path.normpath, paths))
     folders = dict.fromkeys(map(os.path.dirname, paths))
     found = (other for folder in folders for other in _preferred_files(folder))
     if outranked := [mask(other) for other in found if os.path.normpath(other) not in named]:
-        problem = f"a command gets the values of {OPTION}, which outrank {listed(outranked)}"
+        problem = f"the command gets the values of {OPTION}, which outrank {listed(outranked)}"
         target = "auto" + "".join(f"#file={quoted(mask(path))}" for path in paths)
         advice = f"if it loads such files itself, write the target {target} instead"
         _note(f"{problem}; {advice}", "warning")

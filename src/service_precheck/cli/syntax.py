@@ -81,6 +81,8 @@ class Syntax(NamedTuple):
             from . import env_files  # noqa: PLC0415 it loads a library
 
             environment = env_files.load(paths, environment, shows_overrides=shows_overrides)
+            if shows_overrides:
+                env_files.warn_about_outranked(paths)
             parsed = self._parse(arguments, environment)
         request = read_request(
             self.program,
