@@ -395,7 +395,7 @@ def _read_values(option: AnyOption, texts: Sequence[str], place: str, parsed: Ar
                     f"write --{option.name} {option.kind.shape}",
                 )
             elif option.name == "timeout" and option.default is None and text in ("0", "0s"):
-                advice = "to wait forever, remove the option"
+                advice = "to wait forever, remove the option; in CI, write a long time instead"
             problem = f"--{option.name}: {problem}"
             kind = ErrorKind.UNSET if "$(" in text else ErrorKind.OTHER
             parsed.errors.append(InvalidInput(problem, advice, place, given=shown, kind=kind))

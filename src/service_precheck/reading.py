@@ -123,8 +123,9 @@ def _read_files(texts: list[str], builder: Builder) -> FileSettings:
 
         files = read_files(paths, environment)
     is_named = environment.get(variable(ENV_FILE)) or DOTENV in map(os.path.basename, paths)
-    omits_dotenv = not is_named and os.path.isfile(DOTENV)
-    return FileSettings(files.values, files.variants, omits_dotenv=omits_dotenv)
+    if is_named or not os.path.isfile(DOTENV):
+        return files
+    return FileSettings(files.values, files.variants, omits_dotenv=True)
 
 
 def _named_files(texts: list[str], builder: Builder) -> tuple[str, ...]:

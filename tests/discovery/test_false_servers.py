@@ -138,7 +138,8 @@ def test_a_url_at_a_port_with_tls(scheme, form, enter, authority):
     server = enter(only_tls(authority))
     verdict = ask_with(form, SHOP_URL=f"{scheme}://app:{PASSWORD}@{server.address}")
     assert verdict.ready
-    assert "does not answer in plain" in verdict.warning
+    never_logs_in = scheme == "mqtt" and form == "auto"
+    assert ("MQTT broker" if never_logs_in else "does not answer in plain") in verdict.warning
     assert not has_password(server)
 
 

@@ -8,7 +8,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.reading import expanded, parse_all
 from service_precheck.targets.groups import leaves
 from tests.discovery.examples import PG, SHOP, nodes, variables
-from tests.discovery.test_one_minute import CREATABLE, DB, FULL, READ_ONLY, outcome
+from tests.discovery.simulated import CREATABLE, DB, FULL, READ_ONLY, outcome
 from tests.engine.simulated import DOWN
 
 CACHE = "REDIS_URL=redis://cache"
@@ -32,6 +32,8 @@ def asks(settings, *targets):
         (CACHE, "env(REDIS_URL)#key=warm"),
         (CACHE, "redis://cache#key=warm"),
         (CACHE, "cache:6379"),
+        ("DB_URL=postgres://app:pw@db,cache/shop", "env(DB_URL)#table=orders"),
+        ("DB_HOST=db | DB_USER=app | DB_PASSWORD=pw", "env(DB_HOST)#database=shop"),
     ],
 )
 def test_it_keeps_the_question(settings, target):
@@ -48,6 +50,9 @@ def test_it_keeps_the_question(settings, target):
     [
         (DB, ["env(DATABASE_URL)"]),
         (DB, ["env(DATABASE_URL)", "env(DATABASE_URL)#table=orders"]),
+        (DB, ["env(DATABASE_URL)", f"{SHOP}#table=orders"]),
+        ("REDIS_HOSTS=a,b", ["redis://a", "redis://b"]),
+        ("DB_URL=postgres://app:pw@a,b/shop", ["postgres://app:pw@b/shop#table=orders"]),
         (DB, ["env(DATABASE_URL)#role=replica#table=orders"]),
         (DB, ["env(DATABASE_URL)#max-lag=5s"]),
         (DB, [f"{SHOP}#role=read-only"]),
@@ -90,6 +95,7 @@ def test_the_question_has_the_limits_of_auto(settings, verdicts, targets, second
         (DB, CREATABLE, ["auto", "env(DATABASE_URL)#table=a"]),
         (DB, Verdict(Cause.MISSING_OBJECT, "no"), ["auto#timeout=3m", "env(DATABASE_URL)#table=a"]),
         (CACHE, FULL, ["auto#required", "env(REDIS_URL)#key=warm"]),
+        (CACHE, FULL, ["auto#required", "cache:6379"]),
         ("AMQP_URL=amqp://a:b@db", FULL, ["auto", "env(AMQP_URL)#alarms"]),
         ("MEMCACHED_HOST=db", DOWN, ["auto", "env(MEMCACHED_HOST)#name=a"]),
     ],

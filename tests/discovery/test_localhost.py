@@ -11,9 +11,10 @@ from service_precheck.auto import localhost
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.discovery.servers.addresses import Address
+from service_precheck.reading import expanded, parse_all
 from service_precheck.system import environment
 from tests.discovery.examples import LOGIN, nodes, variables
-from tests.discovery.test_one_minute import DB, outcome
+from tests.discovery.simulated import DB, outcome
 from tests.engine.simulated import DOWN
 
 WITH_PASSWORD, WITHOUT = "REDIS_URL=redis://:pw@localhost", "REDIS_HOST=localhost"
@@ -95,3 +96,10 @@ def test_real_ports(host):
         address = Address(host, listener.getsockname()[1])
         assert not localhost.is_closed(address)
     assert localhost.is_closed(address)
+
+
+@pytest.mark.parametrize(("runtime", "count"), [("container", 1), ("pod", 0)])
+def test_the_monitor(runtime, count, settings_in):
+    """A container may start its own Redis a moment after the monitor."""
+    env = variables(settings_in(runtime, WITHOUT, is_closed=True))
+    assert len(expanded(parse_all([("auto", "")], env), env, is_monitor=True).members) == count

@@ -1,45 +1,28 @@
 """The gate holds for each server, except where a healthy application looks the same."""
 
-from unittest.mock import patch
-
 import pytest
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
-from service_precheck.engine import session
 from service_precheck.engine.gate import LATE_RESTART_SECONDS
 from service_precheck.engine.state import ExitStatus
 from service_precheck.report import words
 from service_precheck.report.termination import TerminationLog
 from service_precheck.system import environment
-from service_precheck.targets.groups import Group, GroupKind, leaves
+from service_precheck.targets.groups import leaves
 from service_precheck.targets.inference import Writes
 from tests.discovery.examples import LOGIN, SHOP, nodes
-from tests.engine.simulated import DOWN, UP, Simulation
-
-# The tests open each gate by hand after this many seconds.
-END = 900.0
-DB = f"DATABASE_URL={SHOP}"
-NO_NAME = Verdict(Cause.NAME_NOT_FOUND, "no such name")
-SILENT = Verdict(Cause.NO_REPLY, "is silent")
-READ_ONLY = Verdict(Cause.READ_ONLY, "is a standby")
-FULL = Verdict(Cause.ALARM, "is full", client_may_fix=True)
-MISSING = Verdict(Cause.NO_SUCH_DATABASE, "lacks the database")
-CREATABLE = MISSING.replace(client_may_fix=True)
-
-
-def outcome(settings, verdicts, *targets, sim=None, has_command=False, **options):
-    """Run a gate in simulated time. `verdicts` has a verdict or a function by host or by port."""
-    members = nodes(settings, *(targets or ["auto"]), has_command=has_command)
-
-    def probe(target, _):
-        verdict = verdicts.get(target.port) or verdicts.get(target.host, UP)
-        return verdict(made.now - made.begun) if callable(verdict) else verdict
-
-    with sim or Simulation() as made, patch.object(session, "probe", probe):
-        made.reason_to_open = lambda: "the end" if made.now - made.begun >= END else ""
-        return made.run_tree(Group(GroupKind.ALL, len(members), members), **options)
-
+from tests.discovery.simulated import (
+    CREATABLE,
+    DB,
+    FULL,
+    MISSING,
+    NO_NAME,
+    READ_ONLY,
+    SILENT,
+    outcome,
+)
+from tests.engine.simulated import DOWN, UP
 
 EXCEPTIONS = [
     (f"{DB} | NATS_URL=nats://old", {"old": NO_NAME}, "leftover"),

@@ -126,7 +126,7 @@ def test_a_timeout_fails_auto(tmp_path: Path) -> None:
         "settings.py",
         """
 import os
-os.environ["REDIS_HOST"] = "127.0.0.1:1"
+os.environ["REDIS_URL"] = "redis://:pw@127.0.0.1:1"
 """,
     )
     assert project.manage("precheck", "--timeout=500ms").status == 124

@@ -328,7 +328,7 @@ def test_logins(target: str, run: Run, enter: Enter, monkeypatch: pytest.MonkeyP
 
 def test_auto_fails_after_the_timeout(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     """No test runs without its server."""
-    monkeypatch.setenv("REDIS_HOST", "127.0.0.1:1")
+    monkeypatch.setenv("REDIS_URL", "redis://:pw@127.0.0.1:1")
     done = run(MANY.format(marker='"auto", timeout=0.5'))
     assert "1 passed, 6 errors" in done.stdout
 

@@ -166,15 +166,13 @@ def test_the_start_order() -> None:
     assert [[item.name for item in wave] for wave in waves] == [["db"], ["kv"], ["web"]]
 
 
-@pytest.mark.parametrize(
-    ("kind", "remedy"), [("Deployment", "remove --timeout"), ("DaemonSet", "raise --timeout to 5m")]
-)
-def test_a_short_timeout(kind: str, remedy: str) -> None:
-    """Only the gate of a DaemonSet needs a timeout to read a corrected Secret."""
+@pytest.mark.parametrize("kind", ["Deployment", "DaemonSet"])
+def test_a_short_timeout(kind: str) -> None:
+    """No gate needs a timeout to read a corrected Secret."""
     (finding,) = findings(
         graph_of(workload("web", "--timeout=30s", "db:3306", kind=kind), *SERVERS)
     )
-    assert finding.remedy == remedy
+    assert finding.remedy == "remove --timeout"
 
 
 @pytest.mark.parametrize(("allowed", "expected"), [("web", []), ("other", ["warning port"])])

@@ -39,7 +39,7 @@ def stops_application(failure: Verdict, inference: Inference) -> bool:
 
 
 def fault_in(session: Session, target: Target, named_check: Tls) -> Verdict | None:
-    """Return what is wrong with an unverified certificate whoever has issued it, or None."""
+    """Return a fault of an unverified certificate that no trusted issuer would cure, or None."""
     subject = f"the certificate of {target.where()}"
     if named_check >= Tls.VERIFIED_CA and session.days is not None and session.days < 0:
         return Verdict(Cause.TLS_EXPIRED, f"{subject} has expired", "renew it")

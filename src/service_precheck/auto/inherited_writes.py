@@ -1,9 +1,10 @@
 """Keep the question about writes for a written target that replaces a guess of `auto`.
 
-Whoever adds `env(DATABASE_URL)#migration-dir=db` asks for more, so the gate must still hold at a
+The target `env(DATABASE_URL)#migration-dir=db` asks for more, so the gate must still hold at a
 standby. Only a bare `env(NAME)`, or an option that chooses a role itself, drops that question.
 """
 
+import math
 from collections.abc import Callable, Collection, Sequence
 
 from service_precheck.core.causes import WRITE_CAUSES
@@ -36,20 +37,23 @@ def keeping_writes(
     mentions: Mentions,
 ) -> tuple[Node, ...]:
     """Return the written targets with the question of the guesses whose settings are `replaced`."""
-    dropped = {_subject(leaf) for node in written for leaf in leaves(node) if _drops_question(leaf)}
+    dropped = {leaf.address() for node in written for leaf in leaves(node) if _drops_question(leaf)}
 
-    def keeping(node: Node) -> Node:
+    def keeping(node: Node, alternatives: Node) -> Node:
+        """Return a node with the question. `alternatives` is its group, if one member is enough."""
         if not isinstance(node, Target):
-            is_negated = node.kind is GroupKind.NOT
-            return node if is_negated else node.replace(members=tuple(map(keeping, node.members)))
-        if _subject(node) in dropped:
+            is_choice = node.kind is GroupKind.ANY
+            members = (keeping(member, node if is_choice else member) for member in node.members)
+            return node if node.kind is GroupKind.NOT else node.replace(members=tuple(members))
+        if node.address() in dropped:
             return node
-        same = (guess for guess in guesses if not guess.places.isdisjoint(places_of(node)))
-        uses = (_use(node, guess, replaced, auto, mentions) for guess in same)
-        use = next(filter(None, uses), None)
+        same = (guess for guess in guesses if _has_same_server(node, alternatives, guess))
+        use = next(
+            filter(None, (_use(node, guess, replaced, auto, mentions) for guess in same)), None
+        )
         return node.replace(use=use) if use else node
 
-    return tuple(map(keeping, written))
+    return tuple(keeping(node, node) for node in written)
 
 
 def _drops_question(target: Target) -> bool:
@@ -57,9 +61,12 @@ def _drops_question(target: Target) -> bool:
     return is_bare or any(name in _ROLE_OPTIONS and value for name, value in target.given)
 
 
-def _subject(target: Target) -> str:
-    """Return the setting of `env(NAME)`, or else the server."""
-    return target.inference.settings[0] if target.inference else target.where()
+def _has_same_server(target: Target, alternatives: Node, guess: Guess) -> bool:
+    """Return False for one member of a list of hosts, because any of them may be a replica."""
+    hosts = {host for leaf in leaves(alternatives) for host, _ in places_of(leaf)}
+    places = {place for leaf in leaves(alternatives) for place in places_of(leaf)}
+    covers = hosts >= guess.hosts if guess.addresses[0].is_assumed else places >= guess.places
+    return covers and not guess.places.isdisjoint(places_of(target))
 
 
 def _use(
@@ -68,29 +75,37 @@ def _use(
     """Return what a target inherits from a guess for its server, or None."""
     names = [name for name in guess.settings if shown(name) in replaced]
     if target.inference:
-        names = [name for name in names if shown(name) == _subject(target)]
+        names = [name for name in names if shown(name) == target.inference.settings[0]]
     writes = writes_to(guess._replace(settings=tuple(names)), mentions.index.settings.values)
     if writes is Writes.NO:
         return None
+    users = users_of(guess, mentions)
     return Use(
         writes,
-        has_other_user=bool(users_of(guess, mentions) - {target.login_user}),
-        has_one_minute_rule=not auto[REQUIRED],
+        has_other_user=bool(users - {target.login_user}),
+        is_gates_user=bool(users) and target.login_user not in users,
+        has_one_minute_rule=True,
         inherited_from=tuple(map(shown, names)),
-        write_timeout=auto[TIMEOUT],
+        write_timeout=math.inf if auto[REQUIRED] else auto[TIMEOUT],
     )
 
 
 def probe(target: Target, attempt: Attempt, usual: Callable[[Target, Attempt], Verdict]) -> Verdict:
     """Run the `usual` probe. If the server rejects writes, show how to drop that question."""
     try:
-        return _with_way_out(target, usual(target, attempt))
+        verdict = usual(target, attempt)
     except NotReady as error:
-        raise NotReady(_with_way_out(target, error.verdict)) from error
-
-
-def _with_way_out(target: Target, verdict: Verdict) -> Verdict:
+        if error.verdict.cause not in WRITE_CAUSES:
+            raise
+        verdict = error.verdict
     if verdict.cause not in WRITE_CAUSES:
         return verdict
-    way_out = hints.ignore_advice(target.use.inherited_from)
+    use = target.use
+    # The gate may go on without writes, but a probe may have asked for them before the user's
+    # options. Only the question about a full server always comes last.
+    if not verdict.client_may_fix and (use.writes is Writes.PERHAPS or use.write_timeout):
+        rest = usual(target.replace(use=use._replace(writes=Writes.NO)), attempt)
+        if not rest.ready:
+            return rest
+    way_out = hints.ignore_advice(use.inherited_from)
     return hints.with_more_advice(verdict, f"if the application only reads here, {way_out}")

@@ -9,7 +9,8 @@ Such a setting may name a sidecar, a server that has not started yet, or only a 
 | in a pod, with a command | wait for a minute | skip it |
 | in a pod, without a command | skip it | skip it |
 
-An init container must not wait, because the pod starts its ordinary containers only after it.
+An init container must not wait, because the pod starts its ordinary containers only after it. The
+monitor delays nothing, so it skips only a pod's server without a password.
 """
 
 import socket
@@ -47,7 +48,7 @@ def reason_to_skip(
         case Runtime.POD:
             may_skip = not (has_password and (where.has_command or where.is_monitor))
         case Runtime.CONTAINER:
-            may_skip = not (has_password or is_required)
+            may_skip = not (has_password or is_required or where.is_monitor)
         case _:
             may_skip = False
     if may_skip and all(map(where.is_closed, guess.addresses)):

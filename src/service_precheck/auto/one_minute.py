@@ -1,9 +1,11 @@
 """The states in which the gate goes on without a server, once they have lasted for a minute.
 
 In each of them, a healthy application looks the same as one that would fail, so waiting longer
-could be an outage that the gate has caused. In any other state, the gate holds.
+could be an outage that the gate has caused. In any other state, the gate holds. Only the
+row `WRITE_TIMEOUT` has a duration of its own.
 """
 
+import math
 from collections.abc import Iterable
 from enum import StrEnum
 
@@ -81,6 +83,8 @@ def skip_reason(
 def _for_rejected_writes(
     target: Target, failure: Verdict, working: Iterable[Target]
 ) -> SkipReason | None:
+    if target.use.write_timeout == math.inf:
+        return None
     if failure.client_may_fix:
         return SkipReason.EMPTIED_BY_WORKER
     may_be_replica = failure.cause is Cause.READ_ONLY and target.use.writes is Writes.PERHAPS

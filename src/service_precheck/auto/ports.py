@@ -13,7 +13,7 @@ from service_precheck.targets.groups import GroupKind, Node
 from service_precheck.targets.inference import Check, Inference
 from service_precheck.targets.target import Target
 
-# MySQL would count the check as a failed login, and many other programs use the port of S3.
+# A check of MySQL's port already ends with a login, and many other programs use the port of S3.
 _SCHEMES = {
     service.default_port: service.anonymous_scheme
     for service in BACKING_SERVICES

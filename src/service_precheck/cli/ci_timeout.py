@@ -2,11 +2,10 @@
 
 import os
 from collections.abc import Mapping
+from typing import Any
 
 from service_precheck.targets.common_options import TIMEOUT
 from service_precheck.targets.groups import Group, Node
-
-from .sources import Request
 
 # The GitHub Action has the same default.
 SECONDS = 300.0
@@ -18,13 +17,13 @@ def is_in_ci(environment: Mapping[str, str]) -> bool:
     return environment.get("CI", "").lower() in ("true", "1")
 
 
-def applies(request: Request) -> bool:
+def applies(root: Group, options: Mapping[str, Any]) -> bool:
     """Return False if the user has written a timeout, or if the gate may run in production.
 
     Many images keep the variable from their build.
     """
-    is_whole_container = os.getpid() == 1 or bool(request.options["annotations"])
-    is_written = request.options["timeout"] is not None or _has_timeout(request.root)
+    is_whole_container = os.getpid() == 1 or bool(options["annotations"])
+    is_written = options["timeout"] is not None or _has_timeout(root)
     return not (is_whole_container or is_written)
 
 

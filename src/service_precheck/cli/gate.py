@@ -129,6 +129,8 @@ def run(
             from . import env_files  # noqa: PLC0415 it loads a library
 
             environment = env_files.load(paths, environment, parsed.options["timeout"])
+            if parsed.command:
+                env_files.warn_about_outranked(paths)
             # The files may set the gate's own variables, too.
             parsed = read_gate_arguments(arguments, environment, SYNTAX.program)
         _note_misspelled_variables(environment)
@@ -137,8 +139,7 @@ def run(
             SYNTAX.program, arguments, parsed, environment, probed=True, allows_skipping=True
         )
         root = expanded(request.root, environment, has_command=bool(request.command))
-        has_ci_timeout = is_in_ci and ci_timeout.applies(request)
-        return _wait_and_open(request._replace(root=root), arguments, has_ci_timeout=has_ci_timeout)
+        return _wait_and_open(request._replace(root=root), arguments, is_in_ci=is_in_ci)
     except UsageError as error:
         return report_errors(error, parsed.options)
     except TimeoutError as error:
@@ -154,19 +155,18 @@ def _open_unchecked(reason: str, options: Mapping[str, Any]) -> ExitStatus:
     return ExitStatus.OPEN
 
 
-def _wait_and_open(request: Request, arguments: list[str], *, has_ci_timeout: bool) -> ExitStatus:
+def _wait_and_open(request: Request, arguments: list[str], *, is_in_ci: bool) -> ExitStatus:
     """Wait, and then stay, run the command or return. Raises UsageError."""
     path = request.options["ready-file"]
     if path:
         ready_file.prepare(path)
     outcome = wait(
         request.root,
-        request.options | ({"timeout": ci_timeout.SECONDS} if has_ci_timeout else {}),
+        request.options,
         lambda target: _missing_dashes(target, arguments, request),
         keeps_result=_owns_termination_log(request),
+        is_in_ci=is_in_ci,
     )
-    if has_ci_timeout and outcome.status is ExitStatus.TIMED_OUT:
-        _write_note(ci_timeout.NOTE)
     if outcome.ready and path:
         return ready_file.stay(path, outcome.states)
     if outcome.ready and request.command:
@@ -192,16 +192,18 @@ def wait(
     advise: Callable[[Target], str] | None = None,
     *,
     keeps_result: bool = False,
+    is_in_ci: bool = False,
 ) -> Outcome:
     """Wait for the targets and show the progress. `options` has the values of GATE_OPTIONS.
 
     With `keeps_result`, a gate that opens leaves its result in the termination log.
     """
     folder = options["annotations"]
-    return Gate(
+    has_ci_timeout = is_in_ci and ci_timeout.applies(root, options)
+    outcome = Gate(
         root,
         GateSettings(
-            options["timeout"],
+            ci_timeout.SECONDS if has_ci_timeout else options["timeout"],
             options["interval"],
             options["keep-waiting"],
             is_restarted=is_restarted(folder, os.environ),
@@ -218,6 +220,9 @@ def wait(
         advise=advise,
         reason_to_open=(lambda: reason_to_open(folder)) if folder else None,
     ).run()
+    if has_ci_timeout and outcome.status is ExitStatus.TIMED_OUT:
+        _write_note(ci_timeout.NOTE)
+    return outcome
 
 
 def report_errors(error: UsageError, options: Mapping[str, Any]) -> ExitStatus:

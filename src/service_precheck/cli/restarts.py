@@ -2,7 +2,8 @@
 
 The policy and the Component say so with a file. A hand-written gate sees only its pod's name, and
 the hosts file that the kubelet has written. In a Job, an exit would use up the `backoffLimit`, so
-any doubt means "no". The pods of a DaemonSet have names like those of a Job.
+any doubt means "no": that gate exits only after ten minutes of refused logins. The pods of a
+DaemonSet have names like those of a Job.
 """
 
 import os

@@ -10,7 +10,7 @@ GREETING_SECONDS = 1.0
 
 
 def finish_handshake(target: Target, connection: Stream) -> bool:
-    """If MySQL's greeting is waiting on a connection, have a login refused, and return True."""
+    """If MySQL's greeting is waiting on a connection, send a login to refuse, and return True."""
     greetings = connection.attempt.greetings
     if not (connection.received and aborted_handshake_hint(target, greetings[-1:])):
         return False

@@ -45,7 +45,9 @@ class Use(NamedTuple):
     has_command: True if the application starts in the gate's own container, after the gate.
     inherited_from: for a written target that keeps the question about writes, the settings of the
         guess that it replaces.
-    write_timeout: the seconds of `auto#timeout=`, which also limit that question.
+    write_timeout: the seconds of `auto#timeout=`, which also limit that question. It is infinite
+        with `auto#required`.
+    is_gates_user: True if such a target has another user than the application.
     """
 
     writes: Writes = Writes.NO
@@ -58,6 +60,7 @@ class Use(NamedTuple):
     has_command: bool = False
     inherited_from: tuple[str, ...] = ()
     write_timeout: float | None = None
+    is_gates_user: bool = False
 
 
 NO_ASSUMPTIONS = Use()

@@ -225,7 +225,8 @@ def test_a_new_cluster_of_redis():
 
 def beside_auto(options, url):
     """Return the status and the output of `check` for `auto` and a target that replaces it."""
-    done = run("check", "auto", f"env(SERVER_URL){options}", env={"SERVER_URL": url}, command=CLI)
+    env = {"SERVER_URL": url, "PW": "tulip7"}
+    done = run("check", "auto", f"env(SERVER_URL){options}", env=env, command=CLI)
     return done.status, done.stdout
 
 
@@ -252,3 +253,21 @@ def test_asking_for_more_at_a_read_only_mysql(kind):
         assert "takes writes" in beside_auto("#table=orders", url)[1]
         server.sql("SET GLOBAL read_only = 1")
         assert "read-only" in beside_auto("#table=orders", url)[1]
+
+
+def test_the_gates_own_read_only_user(postgresql):
+    """Only the server's role counts for a user that is not the application's."""
+    assert beside_auto("#user=frozen#password-env=PW", pg(postgresql))[0] == 0
+    with postgresql.standby() as standby:
+        assert "read-only" in beside_auto("#user=frozen#password-env=PW", pg(standby))[1]
+
+
+def test_a_timeout_for_writes_skips_no_option():
+    """MySQL's probe asks about writes as soon as it misses the database."""
+    with MariaDB("--read-only") as server:
+        server.sql("CREATE USER app IDENTIFIED BY 'tulip7'", "GRANT ALL ON shop.* TO app")
+        env = {"DATABASE_URL": f"mysql://app:tulip7@{server.place}/shop"}
+        targets = ("auto#timeout=1s", "env(DATABASE_URL)#table=orders")
+        assert run("--timeout=4s", *targets, env=env).status == 124
+        server.sql("CREATE DATABASE shop", "CREATE TABLE shop.orders (id int)")
+        assert run("--timeout=30s", *targets, env=env).status == 0

@@ -226,7 +226,7 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
         if spec.query:
             _check_query(spec, server, session.set_path, attempt)
             proven.append("returns a row for the query")
-        # This comes last, because the gate may go on without writes, but not without the schema.
+        # This comes last, because a missing migration explains an empty database better.
         if target.expects_writes:
             proven += _check_writes(target, spec, server)
     finally:
@@ -253,7 +253,7 @@ def _check_state(spec: Spec, server: Client) -> str:
 def _check_writes(target: Target, spec: Spec, server: Client) -> Iterator[str]:
     """Ask the questions of `auto`, and yield a description of a clear answer."""
     if spec.role != "primary":
-        if not writes.check_writable(server):
+        if not writes.check_writable(server, of_user=not target.use.is_gates_user):
             return
         yield "takes writes"
     # The application may name another database in its code, or migrate as its other user.

@@ -33,12 +33,15 @@ MAY_CREATE_DATABASE = (
 )
 
 
-def check_writable(server: Client) -> bool:
-    """Return True if the session takes writes, and False if that is unknown. Raises NotReady."""
+def check_writable(server: Client, *, of_user: bool) -> bool:
+    """Return True if the session takes writes, and False if that is unknown. Raises NotReady.
+
+    Without `of_user`, only a standby counts, because the gate's own user may be read-only.
+    """
     match _answer(server, _IS_READ_ONLY):
         case [("t", _)]:
             raise blocked(Cause.READ_ONLY, f"{server.peer} is a standby, not the primary")
-        case [(_, "on")]:
+        case [(_, "on")] if of_user:
             seen = f"{server.peer} rejects writes: default_transaction_read_only is on"
             raise blocked(Cause.READ_ONLY, seen)
         case answer:

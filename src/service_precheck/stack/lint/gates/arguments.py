@@ -20,7 +20,7 @@ from service_precheck.targets.auto import REQUIRED
 from service_precheck.targets.common_options import OPTIONAL, TIMEOUT
 from service_precheck.targets.groups import may_start_without
 
-# In a DaemonSet, only a timeout restarts a hand-written gate, which then reads a corrected Secret.
+# A longer timeout costs little, and makes the gate read a corrected Secret or ConfigMap.
 _MIN_TIMEOUT_SECONDS = 120.0
 
 
@@ -105,7 +105,7 @@ def _harmful_timeouts(found: GateCall, workload: Workload) -> Iterator[Finding]:
                 f"the gate in an init container has a short {option}. After repeated timeouts, "
                 "the pod goes into Init:CrashLoopBackOff, which delays its start"
             )
-            remedy = f"raise {option} to 5m" if workload.kind == "DaemonSet" else f"remove {option}"
+            remedy = f"remove {option}"
         else:
             continue
         yield Finding(Level.WARNING, Rule.TIMEOUT, workload, problem, remedy)

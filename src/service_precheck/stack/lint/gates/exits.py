@@ -5,7 +5,7 @@ from service_precheck.auto.localhost import Surroundings
 from service_precheck.auto.rejections import errors_in
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.runtime import Runtime
-from service_precheck.discovery.servers.addresses import Broken
+from service_precheck.discovery.servers.addresses import Address, Broken
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.model.api.injection import is_injected, is_opened
 from service_precheck.stack.model.containers.discovered import guessed_targets
@@ -13,6 +13,7 @@ from service_precheck.stack.model.containers.gates import gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.containers.shown_settings import ShownSettings, shown_settings
 from service_precheck.stack.model.objects.workloads import Where
+from service_precheck.stack.model.routing.localhost import may_open_during_init
 from service_precheck.targets.auto import FILE, LOGIN
 from service_precheck.targets.target import Target
 
@@ -40,12 +41,12 @@ def provable_settings(container: ResolvedContainer) -> ShownSettings | None:
 def discover_in(auto: Target, values: dict[str, str], container: ResolvedContainer) -> Discovery:
     """Return the servers in some variables of a gate. A login does not change which there are."""
     auto = auto.with_option(LOGIN, False)
-    # Only a sidecar can listen at `localhost` before an init container has ended.
-    is_alone = (
-        container.where is Where.INIT
-        and Where.SIDECAR not in container.workload.containers.values()
-    )
-    where = Surroundings(Runtime.POD, is_closed=lambda _: is_alone)
+
+    def has_no_listener(address: Address) -> bool:
+        is_init = container.where is Where.INIT
+        return is_init and not may_open_during_init(container.workload, address.port)
+
+    where = Surroundings(Runtime.POD, has_no_listener)
     return discover(values, auto, (), container.workload.pod_names, where=where)
 
 

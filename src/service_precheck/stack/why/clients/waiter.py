@@ -59,7 +59,7 @@ class LiveWaiter:
         """Return a time since which a server has certainly refused the login of this gate.
 
         A gate reads a corrected Secret only when it starts, so only a restart proves that the
-        refusal has lasted. But in a Job, it never restarts, and each of its attempts counts.
+        refusal has lasted. But in a Job, that takes ten minutes, so each of its attempts counts.
         """
         started = self.container.running_since
         if not started:
