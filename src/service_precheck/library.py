@@ -174,7 +174,7 @@ def _settings(timeout: float | None, interval: float | None, keep_waiting: bool)
     """Return the settings of a wait. Raises UsageError for a wrong argument."""
     given = {"timeout": timeout, "interval": interval}
     require_positive(**{name: value for name, value in given.items() if value is not None})
-    return GateSettings(timeout, interval, keep_waiting)
+    return GateSettings(timeout, interval, keep_waiting, precedes_application=True)
 
 
 def require_positive(**arguments: float) -> None:

@@ -10,7 +10,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from harness.process import run
+from harness.process import CLI, run
 from harness.sockets import Server, say
 from service_precheck.monitor.health import Health
 from service_precheck.monitor.watcher import Watcher
@@ -79,3 +79,23 @@ def test_the_monitor_connects_at_most_once_a_second() -> None:
         watcher.close()
     assert reached
     assert times[0] - began >= 2.0
+
+
+@pytest.mark.parametrize(
+    ("arguments", "env", "logs_in"),
+    [
+        (["check", "TARGET"], {}, True),
+        (["check", "TARGET"], {"KUBERNETES_SERVICE_HOST": "10.96.0.1"}, True),
+        (["TARGET"], {}, True),
+        (["TARGET", "--", "true"], {}, False),
+        (["TARGET"], {"KUBERNETES_SERVICE_HOST": "10.96.0.1"}, False),
+    ],
+)
+def test_who_finishes_the_handshake(arguments, env, logs_in) -> None:
+    """fail2ban counts that login, and the application's own makes it needless."""
+    payload = b"\n8.0.33\0" + bytes(4) + b"12345678\0\0\x82" + bytes(16) + b"123456789012\0"
+    with Server(say(len(payload).to_bytes(4, "little") + payload)) as server:
+        target = f"{server.address}#settle=30s#attempt-timeout=1s"
+        words = [target if word == "TARGET" else word for word in arguments]
+        assert run(*words, env=env, command=CLI).status == 0
+    assert (b"service-precheck-" in server.connections[0].received) == logs_in

@@ -166,6 +166,7 @@ def _wait_and_open(request: Request, arguments: list[str], *, is_in_ci: bool) ->
         lambda target: _missing_dashes(target, arguments, request),
         keeps_result=_owns_termination_log(request),
         is_in_ci=is_in_ci,
+        has_command=bool(request.command),
     )
     if outcome.ready and path:
         return ready_file.stay(path, outcome.states)
@@ -193,12 +194,14 @@ def wait(
     *,
     keeps_result: bool = False,
     is_in_ci: bool = False,
+    has_command: bool = False,
 ) -> Outcome:
     """Wait for the targets and show the progress. `options` has the values of GATE_OPTIONS.
 
     With `keeps_result`, a gate that opens leaves its result in the termination log.
     """
     folder = options["annotations"]
+    is_in_pod = bool(folder) or detect_runtime() is Runtime.POD
     has_ci_timeout = is_in_ci and ci_timeout.applies(root, options)
     outcome = Gate(
         root,
@@ -207,7 +210,8 @@ def wait(
             options["interval"],
             options["keep-waiting"],
             is_restarted=is_restarted(folder, os.environ),
-            is_in_pod=bool(folder) or detect_runtime() is Runtime.POD,
+            is_in_pod=is_in_pod,
+            precedes_application=has_command or is_in_pod,
         ),
         formats.choose(
             options["output"],

@@ -92,7 +92,7 @@ class Gate:
             once=settings.once,
             polls=True,
             workers=workers,
-            shared=shared,
+            shared=shared or Shared(precedes_login=settings.precedes_application),
             on_defect=on_defect,
             on_note=report.noted,
         )

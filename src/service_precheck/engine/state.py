@@ -38,7 +38,8 @@ class GateSettings(NamedTuple):
     `timeout` is None for no timeout, and `interval` is None for the delays of the schedule. With
     `once`, the gate probes each target only once. `is_restarted` means that something starts the
     gate again if it exits, with the present values of its variables. `is_in_pod` is also True
-    if Kubernetes does so only a few times, as in a Job.
+    if Kubernetes does so only a few times, as in a Job. `precedes_application` means that the
+    application certainly starts after this wait.
     """
 
     timeout: float | None = None
@@ -47,6 +48,7 @@ class GateSettings(NamedTuple):
     once: bool = False
     is_restarted: bool = False
     is_in_pod: bool = False
+    precedes_application: bool = False
 
 
 class State(Immutable):

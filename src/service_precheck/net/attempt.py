@@ -40,10 +40,12 @@ class Shared:
     """What the attempts of one gate share: the resolver and the certificates.
 
     `refused` contains the hosts and ports that refused the last connection. `local` contains the
-    addresses that are known to belong to this machine.
+    addresses that are known to belong to this machine. With `precedes_login`, the application will
+    soon log in from this address, which makes MySQL forget an aborted handshake.
     """
 
-    def __init__(self, resolver: Resolver | None = None) -> None:
+    def __init__(self, resolver: Resolver | None = None, *, precedes_login: bool = False) -> None:
+        self.precedes_login = precedes_login
         self._lock = threading.Lock()
         self.resolver = resolver or Resolver()
         self._contexts: Contexts | None = None

@@ -1,8 +1,8 @@
 """TCP: does a port accept connections and, if required, send the expected text?
 
 See RFC 9293, and RFC 8305 for the order of addresses. The probe opens a connection, sends only the
-text in `send`, and closes the connection. This costs the server one connection. Only MySQL also
-gets a login that it refuses, because it would otherwise block the address.
+text in `send`, and closes the connection. This costs the server one connection. Only MySQL may
+also get a login that it refuses, because it would otherwise block the address.
 """
 
 import re
@@ -116,14 +116,16 @@ def _check(target: Target, connection: Stream, attempt: Attempt) -> Verdict:
     if expected := target[EXPECT]:
         return _expect(connection, expected, attempt)
     settle = target[SETTLE]
-    awaits_greeting = settle is None and not send and target.port == default_port("mysql")
+    # fail2ban counts the refused login, so a single check before the application goes without it.
+    ends_handshake = not (send or attempt.shared.precedes_login)
+    awaits_greeting = ends_handshake and settle is None and target.port == default_port("mysql")
     connection.check_stays_open(mysql_port.GREETING_SECONDS if awaits_greeting else settle)
     if settle is None and not connection.received and connection.is_intercepted():
         connection.check_stays_open(MESH_SETTLE_SECONDS)
         if not connection.received:
             kept = f"a proxy in this pod kept it open for {seconds(MESH_SETTLE_SECONDS)}"
             return ready(f"{connection.peer} did not refuse a connection: {kept}")
-    if not send:
+    if ends_handshake:
         mysql_port.finish_handshake(target, connection)
     return ready(f"{connection.peer} accepts connections")
 
@@ -160,7 +162,7 @@ SCHEMES = (
             "that the service works: many servers accept connections long before they can serve "
             "requests"
         ),
-        example="tcp://mysql-read.shop.svc:3306",
+        example="tcp://api.shop.svc:8080",
         options=_OPTIONS,
         attempt_timeout=3.0,
     ),
