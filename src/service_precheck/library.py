@@ -14,6 +14,7 @@ from concurrent.futures import Future
 from contextlib import closing, contextmanager
 
 from service_precheck.core.errors import InvalidInput, Masked, PrecheckError, UsageError, invalid
+from service_precheck.core.runtime import Caller
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.reports import Progress
@@ -84,7 +85,7 @@ def wait(
     Raises `UsageError` for invalid arguments, `WaitTimeout` when time runs out, and
     `DependencyFailed` when a dependency has failed.
     """
-    root = parsed(targets, is_waiting=True)
+    root = parsed(targets, Caller.GATE_WITH_COMMAND)
     return wait_for(root, _settings(timeout, interval, keep_waiting))
 
 
@@ -102,7 +103,7 @@ def check(*targets: str) -> Outcome:
     If `auto` leaves nothing to check, as with SQLite, the outcome is not ready. Raises `UsageError`
     for invalid arguments, and if no setting names a server for `auto`.
     """
-    return check_all(parsed(targets))
+    return check_all(parsed(targets, Caller.CHECK))
 
 
 def check_all(root: Group, on_defect: Callable[[BaseException], None] | None = None) -> Outcome:
@@ -133,7 +134,7 @@ async def wait_async(
     import asyncio  # noqa: PLC0415 it is large, and only this function needs it
 
     workers = Workers()
-    root = parsed(targets, is_waiting=True)
+    root = parsed(targets, Caller.GATE_WITH_COMMAND)
     gate = Gate(root, _settings(timeout, interval, keep_waiting), _Silent(), workers=workers)
     outcome: Future[Outcome] = Future()
 
@@ -199,12 +200,7 @@ def _is_positive(name: str, seconds: float) -> bool:
         raise TypeError(f"{name} must be a number of seconds, not {seconds!r}") from None
 
 
-def parsed(
-    targets: tuple[object, ...],
-    *,
-    is_waiting: bool = False,
-    is_monitor: bool = False,
-) -> Group:
+def parsed(targets: tuple[object, ...], caller: Caller) -> Group:
     """Return the group of all targets, and log their notes. Raises UsageError.
 
     For the monitor, the targets that `auto` finds are optional, unless it has `#required`.
@@ -222,8 +218,8 @@ def parsed(
                 advice = "write url.render_as_string(hide_password=False)"
             raise TypeError(f"a target must be a str, not {type(target).__name__}; {advice}")
         texts.append((target, f"target {place}"))
-    root = parse_all(texts, os.environ, allows_skipping=is_waiting)
-    root = expanded(root, os.environ, has_command=is_waiting, is_monitor=is_monitor)
+    root = parse_all(texts, os.environ, allows_skipping=caller is Caller.GATE_WITH_COMMAND)
+    root = expanded(root, os.environ, caller)
     log_notes(root)
     return root
 

@@ -15,6 +15,7 @@ from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.auto.ports import with_protocols
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
 from service_precheck.core.file_settings import DOTENV, NO_FILES, FileSettings
+from service_precheck.core.runtime import Caller
 from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.system.environment import HAS_UNIX_SOCKETS
 from service_precheck.targets import app_image
@@ -143,23 +144,16 @@ def _named_files(texts: list[str], builder: Builder) -> tuple[str, ...]:
     return merged(nodes)[FILE]
 
 
-def expanded(
-    root: Group,
-    environment: Mapping[str, str],
-    *,
-    has_command: bool = False,
-    is_monitor: bool = False,
-) -> Group:
+def expanded(root: Group, environment: Mapping[str, str], caller: Caller = Caller.GATE) -> Group:
     """Return the targets as the engine probes them.
 
     The discovered ones replace `auto`, and `HOST:PORT` gets the protocol of its port. Raises
-    UsageError if `auto` finds no server, or a broken address. With `has_command`, the application
-    starts in this container after the wait. This may try a port at `localhost`.
+    UsageError if `auto` finds no server, or a broken address. This may try a port at `localhost`.
     """
     if root.has_auto:
         from service_precheck.auto.expand import expand  # noqa: PLC0415 only auto needs it
 
-        root = expand(root, environment, has_command=has_command, is_monitor=is_monitor)
+        root = expand(root, environment, caller)
     return root.replace(members=tuple(map(with_protocols, root.members)))
 
 

@@ -1,5 +1,6 @@
 """An application's settings as one line of text, and the targets that the gate builds from them."""
 
+from service_precheck.core.runtime import Caller
 from service_precheck.reading import expanded, parse_all
 from service_precheck.targets.common_options import ON_TIMEOUT, TIMEOUT
 from service_precheck.targets.groups import Node, leaves
@@ -20,7 +21,8 @@ def variables(settings: str) -> dict[str, str]:
 def nodes(settings: str, *targets: str, has_command: bool = False) -> tuple[Node, ...]:
     environment = variables(settings)
     written = parse_all([(text, "") for text in targets], environment)
-    return expanded(written, environment, has_command=has_command).members
+    caller = Caller.GATE_WITH_COMMAND if has_command else Caller.GATE
+    return expanded(written, environment, caller).members
 
 
 def first(settings: str, options: str = "") -> str:

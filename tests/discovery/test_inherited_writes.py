@@ -4,6 +4,7 @@ import pytest
 
 from harness.process import call
 from service_precheck.core.causes import Cause
+from service_precheck.core.runtime import Caller
 from service_precheck.core.verdict import Verdict
 from service_precheck.reading import expanded, parse_all
 from service_precheck.targets.groups import leaves
@@ -71,7 +72,7 @@ def test_the_monitor_does_not_ask():
     """A running application still reads."""
     environment = variables(DB)
     written = parse_all([("auto", ""), ("env(DATABASE_URL)#table=a", "")], environment)
-    (target,) = expanded(written, environment, is_monitor=True).members
+    (target,) = expanded(written, environment, Caller.MONITOR).members
     assert not target.expects_writes
 
 

@@ -9,6 +9,7 @@ from harness.ports import free_port
 from harness.process import call
 from service_precheck.auto import localhost
 from service_precheck.core.causes import Cause
+from service_precheck.core.runtime import Caller
 from service_precheck.core.verdict import Verdict
 from service_precheck.discovery.servers.addresses import Address
 from service_precheck.reading import expanded, parse_all
@@ -83,8 +84,8 @@ def test_a_list_with_this_pod(settings_in):
 
 def test_the_note(settings_in):
     """The gate says what it has left out. `explain` does not try the port."""
-    env = variables(settings_in("container", WITHOUT, is_closed=True))
-    assert "skipped REDIS_HOST: it names this container" in call("check", env=env).stderr
+    env = variables(settings_in("pod", WITHOUT, is_closed=True))
+    assert "skipped REDIS_HOST: it names this pod" in call("check", env=env).stderr
     assert "may go on without it" in call("explain", env=env).stdout
 
 
@@ -99,7 +100,8 @@ def test_real_ports(host):
 
 
 @pytest.mark.parametrize(("runtime", "count"), [("container", 1), ("pod", 0)])
-def test_the_monitor(runtime, count, settings_in):
-    """A container may start its own Redis a moment after the monitor."""
+@pytest.mark.parametrize("caller", [Caller.MONITOR, Caller.CHECK])
+def test_the_monitor_and_check(caller, runtime, count, settings_in):
+    """They must notice that a container's own Redis is down."""
     env = variables(settings_in(runtime, WITHOUT, is_closed=True))
-    assert len(expanded(parse_all([("auto", "")], env), env, is_monitor=True).members) == count
+    assert len(expanded(parse_all([("auto", "")], env), env, caller).members) == count

@@ -5,6 +5,7 @@ from unittest.mock import patch
 import pytest
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.runtime import Caller
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine import session
 from service_precheck.monitor.health import Health, Status
@@ -22,7 +23,7 @@ NO_NAME = Verdict(Cause.NAME_NOT_FOUND, "no such name")
 def root_for(settings, *targets):
     environment = variables(settings)
     written = parse_all([(text, "") for text in targets or ["auto"]], environment)
-    return expanded(written, environment, is_monitor=True)
+    return expanded(written, environment, Caller.MONITOR)
 
 
 def health(settings, verdicts, target="auto"):

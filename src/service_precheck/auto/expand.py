@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.file_settings import NO_FILES, READ_DOTENV
-from service_precheck.core.runtime import Runtime
+from service_precheck.core.runtime import Caller, Runtime
 from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.net.dns.config import Files
 from service_precheck.system.environment import detect_runtime
@@ -43,7 +43,7 @@ def discover_here(root: Group, environment: Mapping[str, str], where: Surroundin
     # The options of several `auto` may contradict each other.
     if conflicts := auto.scheme.errors(auto):
         raise UsageError(*conflicts)
-    if where.is_monitor and not auto[REQUIRED]:
+    if where.caller is Caller.MONITOR and not auto[REQUIRED]:
         auto = auto.with_option(OPTIONAL, True)
     pod = _own_pod(environment) if where.runtime is Runtime.POD else None
     found = discover(environment, auto, root.members, pod, files=root.files, where=where)
@@ -64,19 +64,17 @@ def _way_to_settings(root: Group) -> str:
     return "name the servers as targets, or add their file with auto#file=PATH"
 
 
-def expand(
-    root: Group, environment: Mapping[str, str], *, has_command: bool, is_monitor: bool
-) -> Group:
+def expand(root: Group, environment: Mapping[str, str], caller: Caller) -> Group:
     """Return the written targets followed by the discovered ones, with notes about the latter.
 
     Raises UsageError.
     """
-    where = Surroundings(detect_runtime(environment), localhost.is_closed, has_command, is_monitor)
+    where = Surroundings(detect_runtime(environment), localhost.is_closed, caller)
     found, errors, skipped, advice = discover_here(root, environment, where)
     if errors:
         raise UsageError(*errors)
     members, targets = list(found.written), list(found.targets)
-    if is_monitor:
+    if caller is Caller.MONITOR:
         from .monitored import monitored  # noqa: PLC0415 the gate does not need it
 
         # A running application still reads from a server that rejects writes.

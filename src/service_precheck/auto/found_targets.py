@@ -7,7 +7,7 @@ from typing import NamedTuple
 from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
 from service_precheck.core.file_settings import NO_FILES, FileSettings
-from service_precheck.core.runtime import Runtime
+from service_precheck.core.runtime import Caller, Runtime
 from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.discovery.for_auto import MAX_SETTINGS, logins_for
 from service_precheck.discovery.logins.connection import Server, has_login
@@ -74,7 +74,7 @@ def discover(
     """
     where = where or Surroundings(Runtime.MACHINE if pod is None else Runtime.POD, lambda _: True)
     # After a rotation, each replica's monitor would keep sending the old password.
-    spares_accounts = where.is_monitor and not auto.has(LOGIN)
+    spares_accounts = where.caller is Caller.MONITOR and not auto.has(LOGIN)
     settings = Settings(environment, files)
     mentions = Mentions(ServerIndex(settings), settings.exact)
     own = tuple(node for node in written if not is_auto(node))
@@ -107,7 +107,7 @@ def discover(
             has_local_server=any(isinstance(reason, Local) for reason in skipped.values()),
             is_localhost=guess.is_localhost,
             may_start_later=guess.is_localhost and where.runtime is Runtime.POD,
-            has_command=where.has_command,
+            has_command=where.caller is Caller.GATE_WITH_COMMAND,
         )
         for share, node in built:
             writes = writes_to(share, settings.values)

@@ -10,14 +10,14 @@ Such a setting may name a sidecar, a server that has not started yet, or only a 
 | in a pod, without a command | skip it | skip it |
 
 An init container must not wait, because the pod starts its ordinary containers only after it. The
-monitor delays nothing, so it skips only a pod's server without a password.
+monitor and `check` delay nothing, so they skip a server only in a pod.
 """
 
 import socket
 from collections.abc import Callable
 from typing import NamedTuple
 
-from service_precheck.core.runtime import Runtime
+from service_precheck.core.runtime import Caller, Runtime
 from service_precheck.discovery.servers.addresses import Address, OutOfReach, Skip
 from service_precheck.discovery.servers.search import Guess
 from service_precheck.net.addresses import is_address
@@ -29,15 +29,12 @@ CONNECT_SECONDS = 1.0
 class Surroundings(NamedTuple):
     """Where the gate runs.
 
-    has_command: True if the application starts in the gate's own container, after the gate.
-    is_monitor: True if the application runs, or starts without waiting for us.
     is_closed: returns True if nothing listens at an address of `localhost`.
     """
 
     runtime: Runtime
     is_closed: Callable[[Address], bool]
-    has_command: bool = False
-    is_monitor: bool = False
+    caller: Caller = Caller.GATE
 
 
 def reason_to_skip(
@@ -46,9 +43,11 @@ def reason_to_skip(
     """Return why the gate leaves out a server at `localhost`, or None."""
     match where.runtime:
         case Runtime.POD:
-            may_skip = not (has_password and (where.has_command or where.is_monitor))
+            can_wait = where.caller in (Caller.GATE_WITH_COMMAND, Caller.MONITOR)
+            may_skip = not (has_password and can_wait)
         case Runtime.CONTAINER:
-            may_skip = not (has_password or is_required or where.is_monitor)
+            is_gate = where.caller in (Caller.GATE, Caller.GATE_WITH_COMMAND)
+            may_skip = is_gate and not (has_password or is_required)
         case _:
             may_skip = False
     if may_skip and all(map(where.is_closed, guess.addresses)):

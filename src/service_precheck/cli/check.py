@@ -6,6 +6,7 @@ import shutil
 from collections.abc import Mapping
 
 from service_precheck.arguments import ENV_FILE, FROM
+from service_precheck.core.runtime import Caller
 from service_precheck.library import check_all
 from service_precheck.report import output, results
 from service_precheck.targets.option import Option
@@ -31,7 +32,7 @@ SYNTAX = Syntax("check", "[OPTIONS] [TARGET...]", DESCRIPTION, OPTIONS)
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Probe the targets once, print the results, and return the exit status."""
     request = SYNTAX.read_targets(arguments, environment, probed=True)
-    root = SYNTAX.expand(request)
+    root = SYNTAX.expand(request, Caller.CHECK)
     outcome = check_all(root, output.write_traceback)
     if request.options["output"] == "json":
         print(json.dumps(results.document(outcome), indent=2))

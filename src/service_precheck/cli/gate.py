@@ -19,7 +19,7 @@ from service_precheck.arguments import (
 )
 from service_precheck.core.errors import UsageError, closest
 from service_precheck.core.project import VERSION
-from service_precheck.core.runtime import Runtime
+from service_precheck.core.runtime import Caller, Runtime
 from service_precheck.core.text import counted, escaped
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.state import ExitStatus, GateSettings, Outcome
@@ -138,7 +138,8 @@ def run(
         request = read_request(
             SYNTAX.program, arguments, parsed, environment, probed=True, allows_skipping=True
         )
-        root = expanded(request.root, environment, has_command=bool(request.command))
+        caller = Caller.GATE_WITH_COMMAND if request.command else Caller.GATE
+        root = expanded(request.root, environment, caller)
         return _wait_and_open(request._replace(root=root), arguments, is_in_ci=is_in_ci)
     except UsageError as error:
         return report_errors(error, parsed.options)

@@ -12,6 +12,7 @@ from typing import NoReturn
 
 from service_precheck.arguments import ENV_FILE, FROM
 from service_precheck.core.errors import invalid
+from service_precheck.core.runtime import Caller
 from service_precheck.core.text import counted
 from service_precheck.engine.state import ExitStatus
 from service_precheck.monitor.changes import described
@@ -70,7 +71,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     given, every = request.options["port"], request.options["every"]
     host, port = given if isinstance(given, tuple) else ("", given)
     output.find_closed_descriptors()
-    root = SYNTAX.expand(request, is_monitor=True)
+    root = SYNTAX.expand(request, Caller.MONITOR)
     return _watch(MonitorSettings(root, every), Site(port, host))
 
 

@@ -14,6 +14,7 @@ from service_precheck.arguments import (
     variable,
 )
 from service_precheck.core.errors import InvalidInput, Masked, UsageError
+from service_precheck.core.runtime import Caller
 from service_precheck.core.text import escaped
 from service_precheck.reading import expanded
 from service_precheck.system.environment import command_name
@@ -98,9 +99,9 @@ class Syntax(NamedTuple):
         )
         return request
 
-    def expand(self, request: Request, *, is_monitor: bool = False) -> Group:
+    def expand(self, request: Request, caller: Caller) -> Group:
         """Replace `auto` with the targets that it finds, and print its notes."""
-        root = expanded(request.root, request.environment, is_monitor=is_monitor)
+        root = expanded(request.root, request.environment, caller)
         self._print_notes((AUTO, note) for note in root.notes)
         found = (target for target in leaves(root) if target.found_in)
         self._print_notes((target.name, note) for target in found for note in target.notes)

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from service_precheck.core.errors import Masked, UsageError, closest, invalid
+from service_precheck.core.runtime import Caller
 from service_precheck.library import log_notes, parsed
 from service_precheck.net.addresses import is_address
 from service_precheck.reading import TARGETS_VARIABLE, expanded, lines, parse_all
@@ -53,13 +54,13 @@ def require_value(kind: ValueKind[Any], given: str, value: object) -> None:
 def parse_targets(targets: tuple[str, ...]) -> Group:
     """Return the targets in the arguments, or else in the environment."""
     if targets:
-        return parsed(targets, is_monitor=True)
+        return parsed(targets, Caller.MONITOR)
     text = os.environ.get(TARGETS_VARIABLE, "")
     if not text.strip():
         advice = f'write Monitor("auto"), or set {TARGETS_VARIABLE}'
         raise argument_error("", "no target was given", advice)
     root = parse_all(lines(text, TARGETS_VARIABLE), os.environ)
-    root = expanded(root, os.environ, is_monitor=True)
+    root = expanded(root, os.environ, Caller.MONITOR)
     log_notes(root)
     return root
 
@@ -86,7 +87,7 @@ def _parse_app(app: str, taken_names: list[str]) -> Group:
     while name in taken_names:
         name = f"own-{name}"
     try:
-        root = parsed((f"{address}#name={name}#on-lost=leave",))
+        root = parsed((f"{address}#name={name}#on-lost=leave",), Caller.MONITOR)
     except UsageError as error:
         message = error.errors[0].problem
     else:

@@ -360,7 +360,7 @@ class Watcher:
         self._record(node, after, may_turn=is_decided or probed != Condition.UNKNOWN)
 
     def _is_leftover(self, node: Node) -> bool:
-        """Return True for one of several servers if it has no password, and has never existed."""
+        """Return True for one of several servers if it may be unused, and has never existed."""
         leaves = list(_leaves(node))
         has_other = len(self._tree.members) > 1 or leaves[0].plan.target.use.has_local_server
         return node.plan.optional and has_other and all(map(_has_never_existed, leaves))
@@ -426,7 +426,10 @@ def _urgency(member: Target | Group) -> Urgency:
 
 
 def _has_never_existed(leaf: Leaf) -> bool:
-    return leaf.plan.target.use.may_be_leftover and not (leaf.has_existed or leaf.has_worked)
+    use = leaf.plan.target.use
+    return (use.may_be_leftover or use.may_start_later) and not (
+        leaf.has_existed or leaf.has_worked
+    )
 
 
 def _rules(node: Node, limits: CallLimits, every: float, is_shared: bool) -> degradation.Rules:

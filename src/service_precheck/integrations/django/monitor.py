@@ -6,6 +6,7 @@ from django.db import connections
 from django.utils.functional import SimpleLazyObject
 
 from service_precheck.core.errors import UsageError
+from service_precheck.core.runtime import Caller
 from service_precheck.library import log_notes
 from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.changes import warn
@@ -32,7 +33,7 @@ class ProjectMonitor(Monitor):
         self._error: UsageError | None = None
         try:
             self._project = read_project()
-            self._root = expanded(self._project.root(), os.environ, is_monitor=True)
+            self._root = expanded(self._project.root(), os.environ, Caller.MONITOR)
         except UsageError as error:
             self._project, self._error = Project(), error
             self._root = self._project.root()

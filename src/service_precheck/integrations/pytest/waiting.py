@@ -15,6 +15,7 @@ from textwrap import fill
 from typing import TextIO
 
 from service_precheck.core.errors import UsageError, invalid
+from service_precheck.core.runtime import Caller
 from service_precheck.engine.state import GateSettings, Outcome, blocking
 from service_precheck.library import DependencyError, log_notes, wait_for
 from service_precheck.reading import expanded, parse_all
@@ -43,7 +44,7 @@ def wait_once(
         found = error.errors[0]
         raise invalid(f"the timeout of {source}: {found.problem}", found.correction) from None
     written = parse_all(places.items(), os.environ, allows_skipping=True)
-    root = expanded(written, os.environ, has_command=True)
+    root = expanded(written, os.environ, Caller.GATE_WITH_COMMAND)
     if root.notes and not root.members:
         show(f"precheck: auto: {root.notes[-1]}")
     for node in root.members:
