@@ -21,6 +21,7 @@ MYSQL = "mysql://app:pw@db/shop"
         ("A=Host=db;Port=5432;Username=app;Password=pw;SSL Mode=VerifyFull", Tls.VERIFIED),
         (f"A={MYSQL}?ssl-mode=VERIFY_IDENTITY", Tls.VERIFIED),
         (f"A={MYSQL}?ssl_verify_cert=true", Tls.VERIFIED_CA),
+        (f"A={MYSQL}?tls=true", Tls.VERIFIED),
         ("A=app:pw@tcp(db:3306)/shop?tls=true", Tls.VERIFIED),
         ("A=rediss://:pw@cache?ssl_cert_reqs=required", Tls.VERIFIED_CA),
     ],

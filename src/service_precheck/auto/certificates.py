@@ -63,9 +63,10 @@ def _is_for_other_host(session: Session, host: str) -> bool:
     )
 
 
-def awaiting_authority(target: Target, failure: Verdict) -> Verdict | None:
+def awaiting_authority(target: Target, failure: Verdict, named_check: Tls) -> Verdict | None:
     """Return the verdict if the gate's command lacks the authority's file, too, or else None."""
     is_missing = failure.cause is Cause.LOCAL and target[CA] and not os.path.exists(target[CA])
-    if not (is_missing and target.use.has_command):
+    # In its other modes, libpq goes on without the file.
+    if not (is_missing and target.use.has_command and named_check >= Tls.VERIFIED_CA):
         return None
     return failure.replace(hint="correct the path, or create the file", client_may_fix=True)

@@ -241,7 +241,8 @@ def _without_certificate(
     if session and (fault := certificates.fault_in(session, target, inference.named_check)):
         return fault
     no_login = explained(failure.seen, f"to log in, {way}")
-    return certificates.awaiting_authority(target, failure) or _unchecked(answer, no_login)
+    awaited = certificates.awaiting_authority(target, failure, inference.named_check)
+    return awaited or _unchecked(answer, no_login)
 
 
 def _with_hint(target: Target, inference: Inference, attempt: Attempt, failure: Verdict) -> Verdict:

@@ -91,3 +91,6 @@ def test_a_missing_authority(postgresql):
     held = run("--timeout=3s", "--", "true", env=env)
     assert held.status == 124
     assert "/no/ca.crt cannot be read" in held.stderr
+    lax = {"DATABASE_URL": env["DATABASE_URL"].replace("verify-full", "require")}
+    assert works(lax["DATABASE_URL"])
+    assert run("--timeout=30s", "--", "true", env=lax).status == 0
