@@ -127,5 +127,6 @@ def test_refused_logins_at_mysql(target, expected):
         times.append(clock.monotonic())
         return Verdict(Cause.AUTH_REFUSED, "access denied")
 
-    watched(root_for("DATABASE_URL=mysql://app:pw@db/shop", target), refused, 1500.0)
+    found = watched(root_for("DATABASE_URL=mysql://app:pw@db/shop", target), refused, 1500.0)
     assert [round(time - times[0]) for time in times] == expected
+    assert "only after 10 min" in found.dependencies[0].state.verdict.hint

@@ -21,6 +21,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 from service_precheck.core.causes import TLS_CAUSES, Cause
+from service_precheck.core.text import duration
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine.prober import FOREVER, Prober
 from service_precheck.engine.schedule import MIN_REFUSED_SECONDS, ROTATED_SECONDS
@@ -284,7 +285,9 @@ class Watcher:
         may_lock_out = _may_lock_out_others(leaf, verdict)
         if may_lock_out:
             wait = max(ROTATED_SECONDS, leaf.plan.interval or self._every)
-            verdict = verdict.replace(retry_after=wait)
+            note = f"the monitor sends this password again only after {duration(wait)}"
+            hint = "; ".join(filter(None, (verdict.hint, note)))
+            verdict = verdict.replace(retry_after=wait, hint=hint)
             self._doubts[self._members[leaf]] = clock.monotonic() + ROTATION_DOUBT_SECONDS
         was_settled = leaf.settled
         self._tree.note(leaf, verdict)
