@@ -146,3 +146,18 @@ def test_the_name_of_a_secret_stays():
         "envFrom": [{"secretRef": {"name": "web-certs"}}],
     }
     assert "cannot read web-certs" in answer_with(fields, "error: cannot read web-certs")
+
+
+@pytest.mark.parametrize(
+    "variables",
+    [
+        {"DATABASE_URL": "postgres://keycloak:keycloak@keycloak-db/shop"},
+        {"DB_HOST": "keycloak-db", "DB_PASSWORD": "keycloak"},
+        {"DB_HOST": "keycloak-db", "DB_PASSWORD": "keycloak-db-secret"},
+    ],
+)
+def test_a_password_that_resembles_the_host(variables):
+    """The answer still names the server."""
+    env = [{"name": name, "value": value} for name, value in variables.items()]
+    answer = answer_with({"env": env}, "Error: getaddrinfo ENOTFOUND keycloak-db")
+    assert "cannot reach keycloak-db" in answer

@@ -8,6 +8,7 @@ from urllib.parse import unquote
 from service_precheck.core.redaction import Redactor
 from service_precheck.core.secret_names import is_path, is_probably_secret
 from service_precheck.core.secrets import MAX_UNMASKED_LENGTH
+from service_precheck.discovery.settings.names import key_named
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.model.objects.workloads import Workload
@@ -22,6 +23,9 @@ _NAMED = re.compile(
     r"""(?<![\w.-])(?P<name>--[\w-]++(?= )|[\w.-]++(?=\s?=|":))(?:\s?=\s?|":\s?|\s)"""
     r"""(?="(?P<double>[^"]*)"|'(?P<single>[^']*)'|(?P<plain>[^\s;&"']{1,512}))"""
 )
+_NAME = re.compile(r"[\w.-]+(:\d+)?")
+# The groups are the user, and the host with the database.
+_URL_WITH_PASSWORD = re.compile(r"[\w+:]+://([\w.-]*+):[^\s?]*@([\w.:/-]++)(?:\?[^@]*)?")
 # Such a value only shows where a secret is.
 _POINTER = re.compile(r"\w+://.*|\$\(\w+\)|\$\{\w+\}")
 # In a command, the same goes for a shell's variable. A flag without a value precedes the next one.
@@ -39,8 +43,22 @@ def _redactor(workload: Workload) -> Redactor:
     found = {secret for container in workload.containers for secret in _secrets_in(container)}
     # Almost every text contains a short value, such as `true`.
     secrets = [secret for secret in found if len(secret) > MAX_UNMASKED_LENGTH]
+    return Redactor(secrets, public=" ".join(_public_names(workload)))
+
+
+def _public_names(workload: Workload) -> Iterator[str]:
+    """Yield the names that an answer needs. A mask in one of them would even reveal the secret."""
+    yield workload.name
     # `--tls-secret web-certs` only names an object, which an event may report as missing.
-    return Redactor(secrets, public=" ".join(source.name for source in workload.sources))
+    yield from (source.name for source in workload.sources)
+    for variable in (variable for container in workload.containers for variable in container.env):
+        key, value = key_named(variable.name), (variable.value or "")[:MAX_TEXT_LENGTH]
+        if is_probably_secret(variable.name):
+            continue
+        if (key.is_address or key.is_name) and _NAME.fullmatch(value):
+            yield value
+        elif url := _URL_WITH_PASSWORD.fullmatch(value):
+            yield from url.groups()
 
 
 def _secrets_in(container: Container) -> Iterator[str]:
