@@ -10,11 +10,12 @@ import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from itertools import takewhile
 
 from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.auto.ports import with_protocols
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
-from service_precheck.core.file_settings import DOTENV, NO_FILES, FileSettings
+from service_precheck.core.file_settings import DOTENV_FILES, NO_FILES, FileSettings
 from service_precheck.core.runtime import Caller
 from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.system.environment import HAS_UNIX_SOCKETS
@@ -123,10 +124,13 @@ def _read_files(texts: list[str], builder: Builder) -> FileSettings:
         from service_precheck.auto.files import read_files  # noqa: PLC0415 it loads libraries
 
         files = read_files(paths, environment)
-    is_named = environment.get(variable(ENV_FILE)) or DOTENV in map(os.path.basename, paths)
-    if is_named or not os.path.isfile(DOTENV):
+    if environment.get(variable(ENV_FILE)):
         return files
-    return FileSettings(files.values, files.variants, omits_dotenv=True)
+    named = set(map(os.path.basename, paths))
+    # An earlier file would win if the user added it last.
+    later = takewhile(lambda name: name not in named, reversed(DOTENV_FILES))
+    unnamed = tuple(filter(os.path.isfile, later))[::-1]
+    return FileSettings(files.values, files.variants, unnamed) if unnamed else files
 
 
 def _named_files(texts: list[str], builder: Builder) -> tuple[str, ...]:

@@ -218,3 +218,21 @@ def test_the_other_files_of_a_command(saved):
         Path("pw").write_bytes(SAVED[saved]("tülip\n"))
         call("check", "--from=targets")
         assert "$6\r\ntülip\r\n".encode() in server.connections[-1].received
+
+
+def test_the_advice_for_a_local_file():
+    """Symfony and Next.js keep the real password there."""
+    Path(".env").touch()
+    Path(".env.local").touch()
+    assert "target auto#file=.env#file=.env.local" in call("check").stderr
+    assert "target auto#file=.env.local" in call("check", "auto#file=.env").stderr
+    assert "add the target" not in call("check", "auto#file=.env.local").stderr
+
+
+def test_a_file_in_the_working_directory_is_outranked(monkeypatch):
+    """The packages of a monorepo share one `.env`."""
+    Path(".env").touch()
+    Path("api").mkdir()
+    Path("api/.env.test").touch()
+    monkeypatch.chdir("api")
+    assert "outrank .env.test;" in call("explain", "localhost", "--env-file=../.env").stderr

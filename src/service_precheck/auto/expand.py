@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from service_precheck.core.errors import InvalidInput, UsageError
-from service_precheck.core.file_settings import NO_FILES, READ_DOTENV
+from service_precheck.core.file_settings import NO_FILES
 from service_precheck.core.runtime import Caller, Runtime
 from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.net.dns.config import Files
@@ -57,8 +57,8 @@ def _way_to_settings(root: Group) -> str:
     """Return the advice if `auto` finds no server."""
     if root.files.variants:
         return "profiles and later documents do not count, so name the servers as targets"
-    if root.files.omits_dotenv:
-        return READ_DOTENV
+    if root.files.advice:
+        return root.files.advice
     if merged(root.members)[FILE]:
         return "name the servers as targets"
     return "name the servers as targets, or add their file with auto#file=PATH"

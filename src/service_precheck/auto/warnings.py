@@ -9,7 +9,7 @@ from service_precheck.connections import dialects
 from service_precheck.connections.connection import Remedy, Unsupported
 from service_precheck.connections.demands import Tls
 from service_precheck.connections.kinds import Format, is_dialect, kind_of
-from service_precheck.core.file_settings import READ_DOTENV, FileSettings
+from service_precheck.core.file_settings import FileSettings
 from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.discovery.logins.connection import Server
 from service_precheck.discovery.logins.credentials import LOGIN_RULES
@@ -88,8 +88,8 @@ def without_credentials(server: Server, values: Mapping[str, str], files: FileSe
     lacks_user = not connection.user and (rules is None or rules.needs_user)
     target = f"env({setting}){_WHOLE_LOGIN if lacks_user else _REMEDIES[Remedy.PASSWORD]}"
     advice = f"to log in, write {target if can_be_named(server.setting) else _whole(server)}"
-    if files.omits_dotenv and not connection.sources.empty_password:
-        advice = f"{READ_DOTENV}; otherwise, {advice}"
+    if files.advice and not connection.sources.empty_password:
+        advice = f"{files.advice}; otherwise, {advice}"
     return explained(reason, advice, is_certain=is_certain)
 
 

@@ -22,7 +22,7 @@ _PREFERRED_FILE = r"\.env\..+|phpunit(\.dist)?\.xml(\.dist)?"
 # No program loads these templates, copies and encrypted files.
 _UNUSED_FILE = (
     r"\.env.*\.(example|sample|template|tmpl|tpl|dist|schema|bak|backup|old|orig|sw."
-    r"|enc|vault|keys)"
+    r"|enc|vault|keys)(\..*)?"
 )
 
 
@@ -62,9 +62,10 @@ def load(
 def warn_about_outranked(paths: Sequence[str]) -> None:
     """Warn if a command would ignore a file such as `.env.test`, and so use the wrong database."""
     named = set(map(os.path.normpath, paths))
-    folders = dict.fromkeys(map(os.path.dirname, paths))
+    # In a monorepo, the command's own files are in the working directory.
+    folders = dict.fromkeys(os.path.normpath(os.path.dirname(path)) for path in (*paths, ""))
     found = (other for folder in folders for other in _preferred_files(folder))
-    if outranked := [mask(other) for other in found if os.path.normpath(other) not in named]:
+    if outranked := [mask(other) for other in found if other not in named]:
         problem = f"the command gets the values of {OPTION}, which outrank {listed(outranked)}"
         target = "auto" + "".join(f"#file={quoted(mask(path))}" for path in paths)
         advice = f"if it loads such files itself, write the target {target} instead"
@@ -73,11 +74,11 @@ def warn_about_outranked(paths: Sequence[str]) -> None:
 
 def _preferred_files(folder: str) -> list[str]:
     try:
-        names = sorted(os.listdir(folder or os.curdir))
+        names = sorted(os.listdir(folder))
     except OSError:
         return []
     return [
-        os.path.join(folder, name)
+        os.path.normpath(os.path.join(folder, name))
         for name in names
         if re.fullmatch(_PREFERRED_FILE, name) and not re.fullmatch(_UNUSED_FILE, name)
     ]

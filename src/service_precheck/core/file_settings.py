@@ -3,9 +3,8 @@
 from collections.abc import Mapping
 
 INCOMPLETE = "refers to a variable that is not set before it"
-DOTENV = ".env"
-# No hint proposes `--env-file`, because its values would outrank the command's own `.env.test`.
-READ_DOTENV = f"to read this folder's {DOTENV}, add the target auto#file={DOTENV}"
+# Frameworks load these in this order, and the later one wins.
+DOTENV_FILES = (".env", ".env.local")
 
 
 class Incomplete(str):
@@ -20,19 +19,29 @@ class FileSettings:
     values: the settings that always apply.
     variants: the settings that apply only in some runs of the application, such as those for a
         profile. Each key describes its variant, as in "document 2 of app.yml".
-    omits_dotenv: True if the working directory has a `.env` that the user has not named.
+    unnamed: the DOTENV_FILES in the working directory that the user may have to add.
     """
 
     def __init__(
         self,
         values: Mapping[str, str],
         variants: Mapping[str, Mapping[str, str]],
-        *,
-        omits_dotenv: bool = False,
+        unnamed: tuple[str, ...] = (),
     ) -> None:
         self.values = values
         self.variants = variants
-        self.omits_dotenv = omits_dotenv
+        self.unnamed = unnamed
+
+    @property
+    def advice(self) -> str:
+        """How to read the `unnamed` files, or "" if there are none.
+
+        It never proposes `--env-file`, whose values would outrank the command's own `.env.test`.
+        """
+        if not self.unnamed:
+            return ""
+        target = "auto" + "".join(f"#file={name}" for name in self.unnamed)
+        return f"to read this folder's {' and '.join(self.unnamed)}, add the target {target}"
 
 
 NO_FILES = FileSettings({}, {})

@@ -5,13 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, similar
-from service_precheck.core.file_settings import (
-    INCOMPLETE,
-    NO_FILES,
-    READ_DOTENV,
-    FileSettings,
-    Incomplete,
-)
+from service_precheck.core.file_settings import INCOMPLETE, NO_FILES, FileSettings, Incomplete
 from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
@@ -105,8 +99,8 @@ class Variables:
     def _unset(self, variable: Variable) -> InvalidInput:
         name, prefix = variable.name, variable.written.partition("(")[0]
         advice = "set it in the container's env, or add its file with the target auto#file=PATH"
-        if self.files.omits_dotenv:
-            advice = f"set it; {READ_DOTENV}"
+        if self.files.advice:
+            advice = f"set it; {self.files.advice}"
         if near := [f"env({known})" for known in similar(name, self.values, "_")]:
             advice = f"did you mean {' or '.join(near)}?"
         # A secret or a query may contain `env(`, too. But it hardly has a name in capitals there.
@@ -135,12 +129,8 @@ class Variables:
             if not is_usual_name(name):
                 problem = f"the variable that #{option.name}= names {reason}"
                 advice = f"write #{option.name}=NAME"
-            elif (
-                option.name == "password-env"
-                and name not in self.values
-                and self.files.omits_dotenv
-            ):
-                advice = f"set it; {READ_DOTENV}"
+            elif option.name == "password-env" and name not in self.values and self.files.advice:
+                advice = f"set it; {self.files.advice}"
             elif option.name == "password-env" and name not in self.values:
                 advice += ", or remove the option if the user has no password"
             elif option.name == "password-env" and not self.values[name]:
