@@ -17,6 +17,7 @@ from harness.process import call, run
 from harness.sockets import Behaviour, Connection, Server, answer, close, hang, reset, say
 from harness.tls import TLS, Authority
 from service_precheck import Monitor, check, wait
+from service_precheck.core.runtime import Caller
 from service_precheck.library import look, parsed
 from tests.monitor.running import until
 from tests.protocols.mysql.scripted import error
@@ -198,7 +199,7 @@ def test_a_check_of_nothing_fails() -> None:
     with patch.dict(os.environ, clear=True):
         assert not check(target).ready
         # The monitor uses this, and an application without servers must still start.
-        assert look(parsed((target,))).ready
+        assert look(parsed((target,), Caller.CHECK)).ready
 
 
 @pytest.mark.parametrize("value", ["redis://:tulip7@cache", "Host=db;Password=tulip7"])
