@@ -161,3 +161,12 @@ def test_a_password_that_resembles_the_host(variables):
     env = [{"name": name, "value": value} for name, value in variables.items()]
     answer = answer_with({"env": env}, "Error: getaddrinfo ENOTFOUND keycloak-db")
     assert "cannot reach keycloak-db" in answer
+
+
+@pytest.mark.parametrize(
+    "other", [f"https://{START}:@api/v1", f"https://app:pw@api/{START}", f"{START}_production"]
+)
+def test_a_token_that_another_variable_repeats(other):
+    """Only a host is public."""
+    env = [{"name": "API_TOKEN", "value": START}, {"name": "DB_NAME", "value": other}]
+    assert START not in answer_with({"env": env}, f"error: 401 for {START}")

@@ -24,8 +24,8 @@ _NAMED = re.compile(
     r"""(?="(?P<double>[^"]*)"|'(?P<single>[^']*)'|(?P<plain>[^\s;&"']{1,512}))"""
 )
 _NAME = re.compile(r"[\w.-]+(:\d+)?")
-# The groups are the user, and the host with the database.
-_URL_WITH_PASSWORD = re.compile(r"[\w+:]+://([\w.-]*+):[^\s?]*@([\w.:/-]++)(?:\?[^@]*)?")
+# The group is the host. A user or a path may be a token.
+_URL_WITH_PASSWORD = re.compile(r"[\w+:]+://[\w.-]*+:[^\s?;,=]*@([\w.-]++)[\w:/.-]*+(?:\?[^@]*)?")
 # Such a value only shows where a secret is.
 _POINTER = re.compile(r"\w+://.*|\$\(\w+\)|\$\{\w+\}")
 # In a command, the same goes for a shell's variable. A flag without a value precedes the next one.
@@ -55,10 +55,10 @@ def _public_names(workload: Workload) -> Iterator[str]:
         key, value = key_named(variable.name), (variable.value or "")[:MAX_TEXT_LENGTH]
         if is_probably_secret(variable.name):
             continue
-        if (key.is_address or key.is_name) and _NAME.fullmatch(value):
+        if key.is_address and _NAME.fullmatch(value):
             yield value
         elif url := _URL_WITH_PASSWORD.fullmatch(value):
-            yield from url.groups()
+            yield url[1]
 
 
 def _secrets_in(container: Container) -> Iterator[str]:
