@@ -52,6 +52,7 @@ def test_it_keeps_the_question(settings, target):
         (DB, ["env(DATABASE_URL)"]),
         (DB, ["env(DATABASE_URL)", "env(DATABASE_URL)#table=orders"]),
         (DB, ["env(DATABASE_URL)", f"{SHOP}#table=orders"]),
+        (CACHE, ["env(REDIS_URL)", "redis://cache/1"]),
         ("REDIS_HOSTS=a,b", ["redis://a", "redis://b"]),
         ("DB_URL=postgres://app:pw@a,b/shop", ["postgres://app:pw@b/shop#table=orders"]),
         (DB, ["env(DATABASE_URL)#role=replica#table=orders"]),
@@ -66,6 +67,12 @@ def test_it_keeps_the_question(settings, target):
 def test_it_drops_the_question(settings, targets):
     """These are the ways to accept a replica."""
     assert not asks(settings, "auto", *targets)
+
+
+def test_a_reader_at_the_same_server():
+    """Without a replica, both variables often have the same value."""
+    targets = ("auto", "env(DATABASE_URL)#table=a", "env(READ_DATABASE_URL)")
+    assert asks(f"{DB} | READ_{DB}", *targets)
 
 
 def test_the_monitor_does_not_ask():

@@ -37,7 +37,7 @@ def keeping_writes(
     mentions: Mentions,
 ) -> tuple[Node, ...]:
     """Return the written targets with the question of the guesses whose settings are `replaced`."""
-    dropped = {leaf.address() for node in written for leaf in leaves(node) if _drops_question(leaf)}
+    dropping = [leaf for node in written for leaf in leaves(node) if _drops_question(leaf)]
 
     def keeping(node: Node, alternatives: Node) -> Node:
         """Return a node with the question. `alternatives` is its group, if one member is enough."""
@@ -45,7 +45,7 @@ def keeping_writes(
             is_choice = node.kind is GroupKind.ANY
             members = (keeping(member, node if is_choice else member) for member in node.members)
             return node if node.kind is GroupKind.NOT else node.replace(members=tuple(members))
-        if node.address() in dropped:
+        if any(_has_same_subject(node, other) for other in dropping):
             return node
         same = (guess for guess in guesses if _has_same_server(node, alternatives, guess))
         use = next(
@@ -59,6 +59,13 @@ def keeping_writes(
 def _drops_question(target: Target) -> bool:
     is_bare = target.inference is not None and target.inference.is_bare
     return is_bare or any(name in _ROLE_OPTIONS and value for name, value in target.given)
+
+
+def _has_same_subject(target: Target, other: Target) -> bool:
+    """Return True for two `env(NAME)` of one setting, or for other targets of one server."""
+    if target.inference and other.inference:
+        return target.inference.settings[0] == other.inference.settings[0]
+    return target.hosts == other.hosts
 
 
 def _has_same_server(target: Target, alternatives: Node, guess: Guess) -> bool:

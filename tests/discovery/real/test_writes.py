@@ -256,7 +256,11 @@ def test_asking_for_more_at_a_read_only_mysql(kind):
 
 
 def test_the_gates_own_read_only_user(postgresql):
-    """Only the server's role counts for a user that is not the application's."""
+    """Its own setting does not count, but those of the database and the server do."""
+    postgresql.sql("CREATE DATABASE archive OWNER app")
+    postgresql.sql("ALTER DATABASE archive SET default_transaction_read_only = on")
+    archive = pg(postgresql, database="archive")
+    assert "read-only" in beside_auto("#user=viewer#password-env=PW", archive)[1]
     assert beside_auto("#user=frozen#password-env=PW", pg(postgresql))[0] == 0
     with postgresql.standby() as standby:
         assert "read-only" in beside_auto("#user=frozen#password-env=PW", pg(standby))[1]

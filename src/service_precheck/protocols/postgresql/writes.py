@@ -16,6 +16,10 @@ _IS_READ_ONLY = (
     "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only') "
     "FOR UPDATE"
 )
+_IS_SET_FOR_USER = (
+    "SELECT source IN ('user', 'database user', 'client') FROM pg_catalog.pg_settings "
+    "WHERE name = 'default_transaction_read_only'"
+)
 # Object identifiers below 16384 belong to the system. A member of another role may switch to it, as
 # PostgREST does. In the database `postgres`, a client may only read statistics or create others.
 _IS_USELESS = (
@@ -36,12 +40,12 @@ MAY_CREATE_DATABASE = (
 def check_writable(server: Client, *, of_user: bool) -> bool:
     """Return True if the session takes writes, and False if that is unknown. Raises NotReady.
 
-    Without `of_user`, only a standby counts, because the gate's own user may be read-only.
+    Without `of_user`, the user's own setting does not count, because only the gate has this user.
     """
     match _answer(server, _IS_READ_ONLY):
         case [("t", _)]:
             raise blocked(Cause.READ_ONLY, f"{server.peer} is a standby, not the primary")
-        case [(_, "on")] if of_user:
+        case [(_, "on")] if of_user or _answer(server, _IS_SET_FOR_USER) == [("f",)]:
             seen = f"{server.peer} rejects writes: default_transaction_read_only is on"
             raise blocked(Cause.READ_ONLY, seen)
         case answer:
