@@ -41,6 +41,7 @@ def test_a_named_check(settings, check):
         "A=jdbc:postgresql://db/shop?user=app&password=pw | PGSSLMODE=verify-full",
         f"{PG} | DB_SSL=true",
         f"A={MYSQL}?ssl=true",
+        "A=mysql2://app:pw@db/shop?tls=true",
         "A=rediss://:pw@cache",
         "A=mongodb://app:pw@docs/?tls=true",
     ],

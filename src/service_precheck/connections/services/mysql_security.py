@@ -54,7 +54,7 @@ def is_mariadb_jdbc(kind: Kind) -> bool:
 
 def take_demands(kind: Kind, given: Parameters) -> Demands:
     """Remove the parameters for security, which have `plain` names, and return their demands."""
-    named_check = _named_check(given)
+    named_check = _named_check(kind, given)
     ca = given.take("sslca", "serversslcert", "xtlsca", "sslcapath")
     if "sslaccept" in given:
         # In Prisma's URLs, `sslcert` is the file of the server's authority.
@@ -86,13 +86,15 @@ def take_demands(kind: Kind, given: Parameters) -> Demands:
     )
 
 
-def _named_check(given: Parameters) -> Tls:
+def _named_check(kind: Kind, given: Parameters) -> Tls:
     checks = [
         tls for name, tls in _DEMANDING_SWITCHES.items() if given.get(name, "").lower() in _ON
     ]
     if (mode := plain(given.get("sslmode", ""))).startswith("verify"):
         checks.append(_TLS.get(mode, Tls.UNSPECIFIED))
-    if given.get("sslaccept") == "strict" or given.get("tls") == "true":
+    # Only Go's driver knows `tls`. Programs such as golang-migrate write its string as a URL.
+    may_be_go = kind.format is Format.GO or kind.prefix == "mysql://"
+    if given.get("sslaccept") == "strict" or (may_be_go and given.get("tls") == "true"):
         checks.append(Tls.VERIFIED)
     return max(checks, default=Tls.UNSPECIFIED)
 
