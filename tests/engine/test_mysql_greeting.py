@@ -88,11 +88,14 @@ def test_the_monitor_connects_at_most_once_a_second() -> None:
         (["check", "TARGET"], {"KUBERNETES_SERVICE_HOST": "10.96.0.1"}, True),
         (["TARGET"], {}, True),
         (["TARGET", "--", "true"], {}, False),
-        (["TARGET"], {"KUBERNETES_SERVICE_HOST": "10.96.0.1"}, False),
+        (["TARGET"], {"KUBERNETES_SERVICE_HOST": "10.96.0.1"}, True),
+        (["TARGET", "--annotations=."], {}, False),
     ],
 )
-def test_who_finishes_the_handshake(arguments, env, logs_in) -> None:
+def test_who_finishes_the_handshake(arguments, env, logs_in, tmp_path, monkeypatch) -> None:
     """fail2ban counts that login, and the application's own makes it needless."""
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "wait-for").touch()
     payload = b"\n8.0.33\0" + bytes(4) + b"12345678\0\0\x82" + bytes(16) + b"123456789012\0"
     with Server(say(len(payload).to_bytes(4, "little") + payload)) as server:
         target = f"{server.address}#settle=30s#attempt-timeout=1s"

@@ -10,7 +10,7 @@ Such a setting may name a sidecar, a server that has not started yet, or only a 
 | in a pod, without a command | skip it | skip it |
 
 An init container must not wait, because the pod starts its ordinary containers only after it. The
-monitor and `check` delay nothing, so they skip a server only in a pod.
+monitor and `check` must report an outage, so they skip a server only in a pod.
 """
 
 import socket

@@ -203,6 +203,7 @@ def wait(
     """
     folder = options["annotations"]
     is_in_pod = bool(folder) or detect_runtime() is Runtime.POD
+    is_init_container = bool(folder) or (is_in_pod and os.getpid() == 1)
     has_ci_timeout = is_in_ci and ci_timeout.applies(root, options)
     outcome = Gate(
         root,
@@ -212,7 +213,7 @@ def wait(
             options["keep-waiting"],
             is_restarted=is_restarted(folder, os.environ),
             is_in_pod=is_in_pod,
-            precedes_application=has_command or is_in_pod,
+            precedes_application=has_command or is_init_container,
         ),
         formats.choose(
             options["output"],
