@@ -11,6 +11,7 @@ import pytest
 
 from service_precheck import Monitor
 from service_precheck.core.causes import Cause
+from service_precheck.core.runtime import Caller
 from service_precheck.library import parsed
 from service_precheck.monitor import folder, records
 from service_precheck.monitor.health import Condition, Dependency, Health
@@ -30,7 +31,11 @@ def join() -> Iterator[Join]:
     with ExitStack() as stack:
 
         def join(target: str = "redis://:first@cache", checks: str = "") -> Store:
-            settings = MonitorSettings(parsed((target,)), 10, parsed((checks,)) if checks else None)
+            settings = MonitorSettings(
+                parsed((target,), Caller.MONITOR),
+                10,
+                parsed((checks,), Caller.MONITOR) if checks else None,
+            )
             store = stack.enter_context(closing(Store(settings)))
             store.join()
             return store
@@ -42,7 +47,9 @@ def join() -> Iterator[Join]:
 @pytest.mark.parametrize("workers", [(False, True), (True, False), (True, True)])
 def test_every_watcher_must_have_been_ready(probes: bool, workers: tuple[bool, bool]) -> None:
     """One watcher probes the targets, and each worker has another one for its checks."""
-    settings = MonitorSettings(parsed(("cache",)), 10, parsed(("queue",)))
+    settings = MonitorSettings(
+        parsed(("cache",), Caller.MONITOR), 10, parsed(("queue",), Caller.MONITOR)
+    )
     reports = tuple(WorkerReport(checks=Health(was_ready=ready)) for ready in workers)
     snapshot = Snapshot(Health(was_ready=probes), reports=reports)
     assert snapshot.health(settings).was_ready == (probes and all(workers))
