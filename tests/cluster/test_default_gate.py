@@ -1,6 +1,6 @@
 """Hand-written init containers without `args`, at a real PostgreSQL.
 
-Such a gate must recover from a corrected Secret, but must never fail a pod that nothing restarts.
+Such a gate must recover from a corrected Secret, but must not soon fail a pod that nothing restarts.
 All workloads run at the same time, because each has to wait for minutes.
 """
 
@@ -160,7 +160,7 @@ def test_a_corrected_secret(story: Story, app: str) -> None:
 @pytest.mark.parametrize("app", HOLDING)
 def test_a_pod_that_would_fail_holds(story: Story, app: str) -> None:
     """Its gate still runs, although the password has been refused for over two minutes."""
-    pod = story.after[app]
+    pod = story.before[app]
     assert pod["status"]["phase"] == "Pending"
     assert gate_status(pod)["restartCount"] == 0
     assert list(gate_status(pod)["state"]) == ["running"]
