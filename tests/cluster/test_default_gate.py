@@ -1,6 +1,6 @@
 """Hand-written init containers without `args`, at a real PostgreSQL.
 
-Such a gate must recover from a corrected Secret, but must not soon fail a pod that nothing restarts.
+Such a gate must recover from a corrected Secret, but must not soon fail a pod without restarts.
 All workloads run at the same time, because each has to wait for minutes.
 """
 
