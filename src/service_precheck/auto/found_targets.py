@@ -85,9 +85,8 @@ def discover(
         guesses.remove(member)
         skipped |= dict.fromkeys(map(shown, member.settings), Unneeded(LISTED))
     for guess in [guess for guess in guesses if guess.is_localhost]:
-        has_password = _has_password(guess, mentions)
         if reason := reason_to_skip(
-            guess, where, has_password=has_password, is_required=auto[REQUIRED]
+            guess, where, auto, has_password=_has_password(guess, mentions)
         ):
             guesses.remove(guess)
             skipped |= dict.fromkeys(map(shown, guess.settings), reason)

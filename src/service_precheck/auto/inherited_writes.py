@@ -48,10 +48,10 @@ def keeping_writes(
         if any(_has_same_subject(node, other) for other in dropping):
             return node
         same = (guess for guess in guesses if _has_same_server(node, alternatives, guess))
-        use = next(
-            filter(None, (_use(node, guess, replaced, auto, mentions) for guess in same)), None
-        )
-        return node.replace(use=use) if use else node
+        for guess in same:
+            if use := _use(node, guess, replaced, auto, mentions):
+                return node.replace(use=use)
+        return node
 
     return tuple(keeping(node, node) for node in written)
 
@@ -63,17 +63,25 @@ def _drops_question(target: Target) -> bool:
 
 def _has_same_subject(target: Target, other: Target) -> bool:
     """Return True for two `env(NAME)` of one setting, or for other targets of one server."""
-    if target.inference and other.inference:
-        return target.inference.settings[0] == other.inference.settings[0]
+    if _setting(target) and _setting(other):
+        return _setting(target) == _setting(other)
     return target.hosts == other.hosts
+
+
+def _setting(target: Target) -> str:
+    """Return the NAME of `env(NAME)`, or "" for another target."""
+    return "".join(target.inference.settings[:1]) if target.inference else ""
 
 
 def _has_same_server(target: Target, alternatives: Node, guess: Guess) -> bool:
     """Return False for one member of a list of hosts, because any of them may be a replica."""
-    hosts = {host for leaf in leaves(alternatives) for host, _ in places_of(leaf)}
+    if guess.places.isdisjoint(places_of(target)):
+        return False
     places = {place for leaf in leaves(alternatives) for place in places_of(leaf)}
-    covers = hosts >= guess.hosts if guess.addresses[0].is_assumed else places >= guess.places
-    return covers and not guess.places.isdisjoint(places_of(target))
+    if guess.addresses[0].is_assumed:
+        # The guess has one port for each product.
+        return guess.hosts <= {host for host, _ in places}
+    return guess.places <= places
 
 
 def _use(
@@ -81,8 +89,8 @@ def _use(
 ) -> Use | None:
     """Return what a target inherits from a guess for its server, or None."""
     names = [name for name in guess.settings if shown(name) in replaced]
-    if target.inference:
-        names = [name for name in names if shown(name) == target.inference.settings[0]]
+    if setting := _setting(target):
+        names = [name for name in names if shown(name) == setting]
     writes = writes_to(guess._replace(settings=tuple(names)), mentions.index.settings.values)
     if writes is Writes.NO:
         return None

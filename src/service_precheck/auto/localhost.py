@@ -21,6 +21,8 @@ from service_precheck.core.runtime import Caller, Runtime
 from service_precheck.discovery.servers.addresses import Address, OutOfReach, Skip
 from service_precheck.discovery.servers.search import Guess
 from service_precheck.net.addresses import is_address
+from service_precheck.targets.auto import REQUIRED
+from service_precheck.targets.target import Target
 
 # The kernel answers at once, unless the server's queue is full.
 CONNECT_SECONDS = 1.0
@@ -38,7 +40,7 @@ class Surroundings(NamedTuple):
 
 
 def reason_to_skip(
-    guess: Guess, where: Surroundings, *, has_password: bool, is_required: bool
+    guess: Guess, where: Surroundings, auto: Target, *, has_password: bool
 ) -> Skip | None:
     """Return why the gate leaves out a server at `localhost`, or None."""
     match where.runtime:
@@ -47,7 +49,7 @@ def reason_to_skip(
             may_skip = not (has_password and can_wait)
         case Runtime.CONTAINER:
             is_gate = where.caller in (Caller.GATE, Caller.GATE_WITH_COMMAND)
-            may_skip = is_gate and not (has_password or is_required)
+            may_skip = is_gate and not (has_password or auto[REQUIRED])
         case _:
             may_skip = False
     if may_skip and all(map(where.is_closed, guess.addresses)):
