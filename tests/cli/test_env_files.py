@@ -197,7 +197,8 @@ def test_a_file_that_the_variables_outrank(other, warns, folder):
     warning = call(*arguments).stderr
     assert bool(warning) == warns
     assert (f"outrank {folder}{other};" in warning) == warns
-    assert (f"auto#file={folder}.env " in warning) == warns
+    local = f"#file={folder}{other}" if other == ".env.local" else ""
+    assert (f"auto#file={folder}.env{local} " in warning) == warns
     assert not call(*arguments, f"--env-file=./{folder}{other}").stderr
 
 

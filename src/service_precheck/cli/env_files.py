@@ -5,7 +5,7 @@ import re
 from collections.abc import Mapping, Sequence
 
 from service_precheck.arguments import ENV_FILE, variable
-from service_precheck.core.file_settings import INCOMPLETE, Incomplete
+from service_precheck.core.file_settings import DOTENV_FILES, INCOMPLETE, Incomplete
 from service_precheck.core.text import listed
 from service_precheck.formats import dotenv
 from service_precheck.formats.text import InvalidText
@@ -67,7 +67,9 @@ def warn_about_outranked(paths: Sequence[str]) -> None:
     found = (other for folder in folders for other in _preferred_files(folder))
     if outranked := [mask(other) for other in found if other not in named]:
         problem = f"the command gets the values of {OPTION}, which outrank {listed(outranked)}"
-        target = "auto" + "".join(f"#file={quoted(mask(path))}" for path in paths)
+        # Such a file applies to every run, and often has the real password.
+        local = [other for other in outranked if os.path.basename(other) in DOTENV_FILES]
+        target = "auto" + "".join(f"#file={quoted(mask(path))}" for path in (*paths, *local))
         advice = f"if it loads such files itself, write the target {target} instead"
         _note(f"{problem}; {advice}", "warning")
 
