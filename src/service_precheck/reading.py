@@ -10,7 +10,6 @@ import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from itertools import takewhile
 
 from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.auto.ports import with_protocols
@@ -115,22 +114,27 @@ def names_files(text: str) -> bool:
 
 def _read_files(texts: list[str], builder: Builder) -> FileSettings:
     """Return the settings of `auto#file=`, which the other targets may use. Raises UsageError."""
-    environment, paths, files = (
-        builder.variables.environment,
-        _named_files(texts, builder),
-        NO_FILES,
-    )
-    if paths:
+    environment = builder.variables.environment
+    files = NO_FILES
+    if paths := _named_files(texts, builder):
         from service_precheck.auto.files import read_files  # noqa: PLC0415 it loads libraries
 
         files = read_files(paths, environment)
-    if environment.get(variable(ENV_FILE)):
-        return files
-    named = set(map(os.path.basename, paths))
-    # An earlier file would win if the user added it last.
-    later = takewhile(lambda name: name not in named, reversed(DOTENV_FILES))
-    unnamed = tuple(filter(os.path.isfile, later))[::-1]
+    unnamed = () if environment.get(variable(ENV_FILE)) else _unnamed_dotenv_files(paths)
     return FileSettings(files.values, files.variants, unnamed) if unnamed else files
+
+
+def _unnamed_dotenv_files(paths: Iterable[str]) -> tuple[str, ...]:
+    """Return the dotenv files in the working directory that the user could add after `paths`."""
+    named = set(map(os.path.basename, paths))
+    unnamed: list[str] = []
+    for name in DOTENV_FILES:
+        if name in named:
+            # An earlier file would win if the user added it last.
+            unnamed.clear()
+        elif os.path.isfile(name):
+            unnamed.append(name)
+    return tuple(unnamed)
 
 
 def _named_files(texts: list[str], builder: Builder) -> tuple[str, ...]:

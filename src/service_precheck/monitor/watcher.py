@@ -430,9 +430,8 @@ def _urgency(member: Target | Group) -> Urgency:
 
 def _has_never_existed(leaf: Leaf) -> bool:
     use = leaf.plan.target.use
-    return (use.may_be_leftover or use.may_start_later) and not (
-        leaf.has_existed or leaf.has_worked
-    )
+    may_be_unused = use.may_be_leftover or use.may_start_later
+    return may_be_unused and not (leaf.has_existed or leaf.has_worked)
 
 
 def _rules(node: Node, limits: CallLimits, every: float, is_shared: bool) -> degradation.Rules:
