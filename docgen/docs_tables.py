@@ -10,6 +10,7 @@ replaces everything between them:
 |-------------------|----------------------------------------------------------------------|
 | `subcommands`     | all `precheck` commands                                              |
 | `kinds`           | the kinds of cause that `precheck why` names                         |
+| `outlooks`        | when `precheck rollout` stops for each cause                         |
 | `rules`           | the rules of `precheck lint`                                         |
 | `action`          | the inputs of the GitHub Action                                      |
 | `readme`          | the README, as the front page of the site                            |
@@ -30,6 +31,7 @@ from docgen import docs_api, scheme_tables
 from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
+from service_precheck.stack.why.answer.outlook import Outlook, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -57,6 +59,7 @@ def content(mark: str, docs: Path) -> str:
     return {
         "subcommands": subcommands,
         "kinds": kinds,
+        "outlooks": outlooks,
         "rules": rules,
         "action": action,
     }[mark]()
@@ -130,6 +133,14 @@ def subcommands() -> str:
         ("subcommand", "what it does"),
         ((code(f"precheck {name}"), purpose) for name, purpose in SUBCOMMANDS.items()),
     )
+
+
+def outlooks() -> str:
+    rows = (
+        (outlook.value, "; ".join(reason.words for reason in Reason if reason.outlook is outlook))
+        for outlook in Outlook
+    )
+    return table(("it stops", "for these causes"), rows)
 
 
 def kinds() -> str:

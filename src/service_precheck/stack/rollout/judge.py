@@ -96,7 +96,7 @@ class Judge:
         waiting = {Subject(resource).reference for resource in look.down}
         for item in look.explanations:
             last = item.steps[-1]
-            if item.cause.outlook is Outlook.OPEN:
+            if item.cause.reason.outlook is Outlook.OPEN:
                 waiting.add(last.subject.reference)
             # One pod of a workload may be starting while another one crashes for lack of it.
             if last.kind is CauseKind.STARTING and last.waits and last.subject.reference in held:
@@ -150,7 +150,7 @@ def _suspects(look: Look) -> dict[Hashable, _Suspect]:
 
 def _outlook(look: Look, explanation: Explanation) -> Outlook:
     """Somebody may be about to replace a workload of another release, such as an old Job."""
-    outlook = explanation.cause.outlook
+    outlook = explanation.cause.reason.outlook
     last = explanation.steps[-1].subject.reference
     if outlook in (Outlook.HOPELESS, Outlook.REFUSED) and last not in look.release.workloads:
         return Outlook.LASTING

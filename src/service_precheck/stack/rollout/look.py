@@ -9,7 +9,7 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Answer, Explanation
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Named, Step, Subject
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.search.search import about_workloads
@@ -111,10 +111,10 @@ class Looker:
         if end:
             advice = "to keep its log, raise ttlSecondsAfterFinished"
             cause = Diagnosis(CauseKind.JOB, f"{name} has failed", (workload,), command, advice)
-            cause = cause.with_outlook(Outlook.HOPELESS)
+            cause = cause.with_reason(Reason.FAILED_JOB)
             return _explanation(workload, "has failed, and is deleted now", cause, end.message)
         cause = Diagnosis(CauseKind.MISSING, f"{name} has been deleted", (workload,), command)
-        return _explanation(workload, "no longer exists", cause.with_outlook(Outlook.LASTING))
+        return _explanation(workload, "no longer exists", cause.with_reason(Reason.MISSING))
 
 
 def _on_trial(cluster: Cluster, workload: Workload) -> Explanation:

@@ -1,20 +1,51 @@
-"""Whether a cause can go away without a fix. `precheck rollout` decides by this when to stop."""
+"""Whether a cause can go away without a fix. `precheck rollout` decides by this when to stop.
 
-from enum import Enum, auto
+The manual's table comes from the two tables here.
+"""
+
+from enum import Enum
 
 
 class Outlook(Enum):
-    """The outlook of a diagnosis. `rollout` stops for it, in this order:
+    """When `rollout` stops for a cause."""
 
-    HOPELESS: when it has seen the cause twice in a row.
-    REFUSED: after the grace period. No other workload changes the answer of a registry.
-    LASTING: after the grace period, which begins when nothing else in the release is starting.
-    UNSCHEDULABLE: likewise, but twice as long, because a new node takes time.
-    OPEN: only at the timeout. This is the default.
-    """
+    HOPELESS = "when it has seen the cause twice in a row"
+    # No other workload can take such a cause away.
+    REFUSED = "after the grace period"
+    LASTING = "after the grace period, which begins when nothing else is starting"
+    # A new node takes time.
+    UNSCHEDULABLE = "likewise, but after twice as long"
+    OPEN = "only at the timeout"
 
-    HOPELESS = auto()
-    REFUSED = auto()
-    LASTING = auto()
-    UNSCHEDULABLE = auto()
-    OPEN = auto()
+
+class Reason(Enum):
+    """What exactly is wrong, and its outlook. A `CauseKind` is too coarse for that."""
+
+    FAILED_JOB = Outlook.HOPELESS, "a Job has finally failed"
+    NO_COMMAND = Outlook.HOPELESS, "command not found"
+    RUNS_AS_ROOT = Outlook.HOPELESS, "the image runs as root"
+    INVALID_TARGET = Outlook.HOPELESS, "a gate has an invalid target"
+    DEADLOCK = Outlook.HOPELESS, "gates wait for each other"
+
+    NO_IMAGE = Outlook.REFUSED, "the image or its registry does not exist"
+    PRIVATE_IMAGE = Outlook.REFUSED, "the registry denies a pod without pull secrets"
+
+    CRASH = Outlook.LASTING, "a crash, also through a liveness probe or a hook"
+    OUT_OF_MEMORY = Outlook.LASTING, "out of memory"
+    BROKEN_LOOP = Outlook.LASTING, "a wait loop lacks its command"
+    REFUSED_LOGIN = Outlook.LASTING, "a gate's refused login"
+    MISSING = Outlook.LASTING, "a missing Secret, ConfigMap, account, Service or storage class"
+    # A Job or an operator of the same release may still write the Secret.
+    REFUSED_PULL_SECRET = Outlook.LASTING, "a refused pull secret"
+    REJECTED_POD = Outlook.LASTING, "a quota or another refusal of the pod"
+    WRONG_ROUTE = Outlook.LASTING, "a wrong selector or port"
+    SCALED_TO_ZERO = Outlook.LASTING, "a dependency that is scaled to zero"
+    CYCLE = Outlook.LASTING, "any other cycle"
+
+    NO_NODE = Outlook.UNSCHEDULABLE, "no node fits, unless an autoscaler has announced one"
+
+    OTHER = Outlook.OPEN, "readiness probes, refused connections, and everything else"
+
+    def __init__(self, outlook: Outlook, words: str) -> None:
+        self.outlook = outlook
+        self.words = words

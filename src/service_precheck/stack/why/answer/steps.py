@@ -13,7 +13,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.target import Target
 
 from .cause_kinds import CauseKind
-from .outlook import Outlook
+from .outlook import Reason
 from .words import first_few
 
 # An object, or only its name if it does not exist or has not been requested.
@@ -112,7 +112,7 @@ class Diagnosis:
     quotes: the events or the status of an object that has no step of its own, without secrets.
     missing_in: the namespace that lacks an object, if creating one would help. Otherwise "".
     products: the objects that are missing, empty or off. The search goes on to their producers.
-    outlook: whether the cause can go away without a fix.
+    reason: its row in the table that shows whether it can go away without a fix.
     """
 
     kind: CauseKind
@@ -124,11 +124,11 @@ class Diagnosis:
     quotes: tuple[str, ...] = field(default=(), compare=False)
     missing_in: str = field(default="", compare=False)
     products: tuple[Reference, ...] = field(default=(), compare=False)
-    outlook: Outlook = field(default=Outlook.OPEN, compare=False)
+    reason: Reason = field(default=Reason.OTHER, compare=False)
 
-    def with_outlook(self, outlook: Outlook) -> Diagnosis:
-        """Return the same cause with another outlook."""
-        return replace(self, outlook=outlook)
+    def with_reason(self, reason: Reason) -> Diagnosis:
+        """Return the same cause with another reason."""
+        return replace(self, reason=reason)
 
 
 # What is in the way of a target: other subjects, or causes.

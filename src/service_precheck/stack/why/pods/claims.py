@@ -7,7 +7,7 @@ from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Claim
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -47,7 +47,7 @@ def _main_event(cluster: Cluster, claim: Claim) -> Event | None:
 
 def _cause_in(cluster: Cluster, event: Event, claim: Claim, user: Workload) -> Diagnosis:
     if found := _NO_CLASS.search(event.message):
-        return _no_class(cluster, claim, found[1]).with_outlook(Outlook.LASTING)
+        return _no_class(cluster, claim, found[1]).with_reason(Reason.MISSING)
     if found := _RESERVED.search(event.message):
         return _reserved(cluster, claim, found[1])
     cause = _without_volume(cluster, claim, user, may_be_slow="Failed" not in event.reason)
@@ -55,7 +55,7 @@ def _cause_in(cluster: Cluster, event: Event, claim: Claim, user: Workload) -> D
         command = cluster.command("", "get pv")
         advice = f"if a volume {_RELEASED} create a matching volume or a default storage class"
         cause = replace(cause, command=command, advice=advice, missing_in=claim.namespace)
-        return cause.with_outlook(Outlook.LASTING)
+        return cause.with_reason(Reason.MISSING)
     return cause
 
 

@@ -6,7 +6,7 @@ from service_precheck.core.text import duration, listed
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.ports import probed_port
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Step
 from service_precheck.stack.why.answer.words import times
 from service_precheck.stack.why.logs.quotes import errors_in, log_excerpt
@@ -65,15 +65,17 @@ class CrashedContainer(ContainerExplainer):
         if limit := self._container.spec.resources.limits.get("memory"):
             sentence += f" at its limit of {limit}"
             action = "then raise the memory limit"
-        cause = self._cause(CauseKind.CRASH, sentence, self._edit(action), outlook=Outlook.LASTING)
+        cause = self._cause(
+            CauseKind.CRASH, sentence, self._edit(action), reason=Reason.OUT_OF_MEMORY
+        )
         last = self._log_excerpt()[-1:]
         return self._step(f"was OOMKilled{self._which}", cause, *last, caption="its log ends with")
 
     def _not_started(self) -> Step:
         message = self._container.end.message.rpartition("process: ")[2]
         message = message.removeprefix("error during container init: ").removesuffix(": unknown")
-        outlook = Outlook.HOPELESS if _NO_COMMAND.search(message) else Outlook.LASTING
-        return self._cannot_run("cannot start", f"the command of {self._name}", message, outlook)
+        reason = Reason.NO_COMMAND if _NO_COMMAND.search(message) else Reason.CRASH
+        return self._cannot_run("cannot start", f"the command of {self._name}", message, reason)
 
     def _hook_failure(self) -> str:
         container = self._container
@@ -87,7 +89,7 @@ class CrashedContainer(ContainerExplainer):
             CauseKind.CONTAINER,
             sentence,
             self._edit("then correct the hook"),
-            outlook=Outlook.LASTING,
+            reason=Reason.CRASH,
         )
         return self._step(f"was killed{self._which}", cause, *self._container.quoted([message]))
 
@@ -114,7 +116,7 @@ class CrashedContainer(ContainerExplainer):
             action = f"if it needs more than {allowed} to start, set a startup probe with more time"
         words = f"was restarted {times(container.restarts)}{self._which}"
         cause = self._cause(
-            CauseKind.PROBE, sentence, self._edit(action), self._logs, outlook=Outlook.LASTING
+            CauseKind.PROBE, sentence, self._edit(action), self._logs, reason=Reason.CRASH
         )
         last = [f"its log: {line}" for line in self._log_excerpt()[-1:]]
         return self._step(words, cause, message, *last)
@@ -129,14 +131,14 @@ class CrashedContainer(ContainerExplainer):
             evidence = (self._pod.namespace, self._container.image, status, *errors)
         advice = self._remedy(" ".join(quotes))
         lacks_command = self._container.exit_code == _NOT_FOUND_STATUS or self._exec_error()
-        outlook = Outlook.HOPELESS if lacks_command else Outlook.LASTING
+        reason = Reason.NO_COMMAND if lacks_command else Reason.CRASH
         cause = self._cause(
             CauseKind.CRASH,
             self._exit_sentence(status),
             advice,
             self._logs,
             evidence,
-            outlook=outlook,
+            reason=reason,
         )
         words = f"exited with status {status}{self._which}"
         return self._step(words, cause, *quotes, caption="its log ends with")

@@ -5,7 +5,7 @@ import re
 from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind
@@ -45,12 +45,12 @@ class Explainer:
         command: str = "",
         evidence: tuple[str, ...] = (),
         *,
-        outlook: Outlook = Outlook.OPEN,
+        reason: Reason = Reason.OTHER,
     ) -> Diagnosis:
         objects = () if kind == CauseKind.STARTING else (self._workload.reference,)
         if not command:
             command = self._kubectl(f"describe pod {self._pod.name}")
-        return Diagnosis(kind, sentence, objects, command, advice, evidence, outlook=outlook)
+        return Diagnosis(kind, sentence, objects, command, advice, evidence, reason=reason)
 
     def _starting(self, state: str = "is starting", command: str = "") -> Diagnosis:
         # A workload that has a ready pod has started already.
@@ -106,12 +106,12 @@ class ContainerExplainer(Explainer):
         return f"the {probe} probe of {self._name} fails{f' at {path}' if path else ''}"
 
     def _cannot_run(
-        self, words: str, what: str, message: str, outlook: Outlook, command: str = ""
+        self, words: str, what: str, message: str, reason: Reason, command: str = ""
     ) -> Step:
         advice = self._edit("then correct the command or the image")
         evidence = (self._container.image, message)
         cause = self._cause(
-            CauseKind.CONTAINER, f"{what} cannot run", advice, command, evidence, outlook=outlook
+            CauseKind.CONTAINER, f"{what} cannot run", advice, command, evidence, reason=reason
         )
         return self._step(f"{words}{self._which}", cause, *self._container.quoted([message]))
 

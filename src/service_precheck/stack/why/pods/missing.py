@@ -7,7 +7,7 @@ from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -38,7 +38,7 @@ def missing(cluster: Cluster, resource: Reference, user: Workload) -> Diagnosis:
     sentence = f"there is no {_WORDS.get(kind, kind)} {cluster.called(resource)}"
     namespace = resource.namespace or user.namespace
     cause = Diagnosis(CauseKind.MISSING, sentence, (resource,), command, advice)
-    return replace(cause, missing_in=namespace, products=(resource,), outlook=Outlook.LASTING)
+    return replace(cause, missing_in=namespace, products=(resource,), reason=Reason.MISSING)
 
 
 def missing_in_message(cluster: Cluster, message: str, user: Workload) -> Diagnosis | None:
@@ -58,4 +58,4 @@ def _missing_key(cluster: Cluster, resource: Reference, key: str, user: Workload
     command = cluster.command(namespace, f"describe {resource.kind}s {resource.name}")
     advice = Edit("then add the key, or correct its name", user)
     cause = Diagnosis(CauseKind.MISSING, sentence, (resource,), command, advice)
-    return replace(cause, missing_in=namespace, products=(resource,), outlook=Outlook.LASTING)
+    return replace(cause, missing_in=namespace, products=(resource,), reason=Reason.MISSING)

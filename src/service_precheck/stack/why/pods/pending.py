@@ -9,7 +9,7 @@ from service_precheck.stack.model.api.injection import COMPONENT_GATE, is_inject
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, editable
 from service_precheck.stack.why.reading.containers import LiveContainer, containers_of
 from service_precheck.targets.app_image import APP_IMAGE
@@ -58,9 +58,9 @@ class PendingPod(Explainer):
             return self._old_runtime(container)
         sentence = f"the kubelet cannot create a container of {self._name}"
         advice: Advice = f"then correct {editable(self._workload)}"
-        outlook = Outlook.OPEN
+        reason = Reason.OTHER
         if "runAsNonRoot" in message:
-            outlook = Outlook.HOPELESS
+            reason = Reason.RUNS_AS_ROOT
             sentence = f"{self._name} must not run as root, but its image names no other user ID"
             advice = self._edit("then set runAsUser")
         quotes = container.quoted([message.partition(" (pod: ")[0]])
@@ -69,7 +69,7 @@ class PendingPod(Explainer):
             sentence,
             advice,
             evidence=(container.image, *quotes),
-            outlook=outlook,
+            reason=reason,
         )
         return self._step(words, cause, *quotes)
 
@@ -117,10 +117,10 @@ class PendingPod(Explainer):
         reason = message.rpartition('": ')[2]
         tried = max(event.time if event else 0, self._cluster.now - _PULL_ROUND)
         if container.waiting.reason in _NEVER_PULLED:
-            cause, tried = cause.with_outlook(Outlook.REFUSED), self._cluster.now - _CREATE_ROUND
+            cause, tried = cause.with_reason(Reason.NO_IMAGE), self._cluster.now - _CREATE_ROUND
         elif _REFUSED.search(reason.replace(image, "")):
-            # A Job or an operator of the same release may still write the Secret.
-            cause = cause.with_outlook(Outlook.LASTING if cause.products else Outlook.REFUSED)
+            refusal = Reason.PRIVATE_IMAGE if _DENIED.search(message) else Reason.NO_IMAGE
+            cause = cause.with_reason(Reason.REFUSED_PULL_SECRET if cause.products else refusal)
         return self._step(f"cannot start{container.which}", cause, reason).as_of(tried)
 
     def not_set_up(self) -> list[Step]:

@@ -7,7 +7,7 @@ the number of restarts tells such a loop from a normal start.
 
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step
 from service_precheck.stack.why.answer.words import times
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -45,7 +45,7 @@ def restart_loop(cluster: Cluster, pod: Pod) -> list[Step]:
         ", or list only the exit code for a lost connection",
     )
     cause = Diagnosis(
-        CauseKind.CRASH, sentence, (workload.reference,), command, advice, outlook=Outlook.LASTING
+        CauseKind.CRASH, sentence, (workload.reference,), command, advice, reason=Reason.CRASH
     )
     return [Step(cluster.subject(pod), f"was restarted {times(restarts)}", cause)]
 

@@ -8,7 +8,7 @@ from service_precheck.stack.model.objects.pods import Claim, Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import as_selector
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -71,7 +71,7 @@ class UnscheduledPod(Explainer):
             return self._cause(kind, f"{self._name} waits for the scheduler {spec.scheduler_name}")
         if self._age < 5 * STUCK and self._is_promised_a_node():
             return self._cause(CauseKind.STARTING, f"{self._name} waits for a new node")
-        return self._cause_in_message().with_outlook(Outlook.UNSCHEDULABLE)
+        return self._cause_in_message().with_reason(Reason.NO_NODE)
 
     def _is_promised_a_node(self) -> bool:
         events = [self._cluster.events(self._pod, f"reason={reason}") for reason in _NEW_NODE]

@@ -7,7 +7,7 @@ from service_precheck.arguments import WAIT_FOR
 from service_precheck.core.text import duration, listed
 from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, runs_once
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.logs.quotes import log_excerpt
@@ -163,7 +163,7 @@ class StartedContainer(ContainerExplainer):
     def broken_loop(self, line: str) -> Step:
         """Explain that a command in a wait loop cannot run. `line` is the shell's message."""
         what = f"the wait loop of {self._name} can never succeed, because its command"
-        return self._cannot_run("keeps trying", what, line, Outlook.LASTING, self._logs)
+        return self._cannot_run("keeps trying", what, line, Reason.BROKEN_LOOP, self._logs)
 
     def back_off(self, dependency: str, advice: str) -> Step:
         """Explain that the container has given up on a dependency that is ready now."""
@@ -210,7 +210,7 @@ class StartedContainer(ContainerExplainer):
             what, action = f"its variables or {what}", "then correct the variables or the targets"
         sentence = f"the gate of {self._name} rejects {what}"
         cause = self._cause(
-            CauseKind.TARGET, sentence, self._edit(action), self._logs, outlook=Outlook.HOPELESS
+            CauseKind.TARGET, sentence, self._edit(action), self._logs, reason=Reason.INVALID_TARGET
         )
         # The gate has masked its secrets already.
         return self._step("exited with status 2", cause, *map(str.strip, lines))

@@ -7,7 +7,7 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.producers.producer import kinds_for
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, Subject
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -70,7 +70,7 @@ def _blame(cluster: Cluster, cause: Diagnosis, owner: Reference) -> Diagnosis:
             f"check its spec and its operator's log ({ASK_AGAIN})"
         )
     command = describe_with_group(cluster, owner)
-    return replace(cause, objects=(owner,), command=command, advice=advice, outlook=Outlook.OPEN)
+    return replace(cause, objects=(owner,), command=command, advice=advice, reason=Reason.OTHER)
 
 
 def _continued(step: Step, cause: Diagnosis, to: Subject | Diagnosis) -> Step:

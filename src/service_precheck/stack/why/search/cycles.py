@@ -14,7 +14,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selects
 from service_precheck.stack.model.start.orders import ARGO_HOOK, WAVE
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step, Subject
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -31,7 +31,7 @@ def cycles(
     found: dict[Diagnosis, list[Step]] = defaultdict(list)
     for cycle in _cycles_among(_stuck(waits)):
         cause = _cause(cluster, cycle)
-        found[cause.with_outlook(_outlook(cycle))] += cycle
+        found[cause.with_reason(_reason(cycle))] += cycle
     return found
 
 
@@ -78,14 +78,14 @@ def _ends_by_itself(cycle: list[Step]) -> bool:
     return not _stuck(unlimited)
 
 
-def _outlook(cycle: list[Step]) -> Outlook:
+def _reason(cycle: list[Step]) -> Reason:
     """Only a gate certainly waits for ever. A loop may give up, and a probe may be more lenient."""
     if _ends_by_itself(cycle):
-        return Outlook.OPEN
+        return Reason.OTHER
     waits = [step for step in cycle if step.target]
     if waits and all(step.by_gate and not step.is_limited for step in waits):
-        return Outlook.HOPELESS
-    return Outlook.LASTING
+        return Reason.DEADLOCK
+    return Reason.CYCLE
 
 
 def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:

@@ -14,7 +14,7 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.routing.pod_names import host_of_pod
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, is_job
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.pods.settings import edit_name
@@ -41,7 +41,7 @@ def no_object(cluster: Cluster, wanted: Reference, waiter: Object) -> Diagnosis:
         edit_name(cluster, waiter, wanted.name, action),
         missing_in=wanted.namespace,
         products=(wanted,),
-        outlook=Outlook.LASTING,
+        reason=Reason.MISSING,
     )
     if is_job(wanted) and not near:
         return _for_expired_job(cluster, wanted, waiter, cause)

@@ -17,7 +17,7 @@ from service_precheck.stack.model.routing.ports import (
 )
 from service_precheck.stack.model.routing.selectors import pods_behind
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
@@ -47,13 +47,13 @@ def wrong_port(
         sentence = f"the pods of the headless service {name} {problem}"
         edit = Edit("then correct the port", waiter)
         return Diagnosis(
-            CauseKind.PORT, sentence, (waiter.reference,), command, edit, outlook=Outlook.LASTING
+            CauseKind.PORT, sentence, (waiter.reference,), command, edit, reason=Reason.WRONG_ROUTE
         )
     target = fault.name if isinstance(fault, UnknownPortName) else fault.target
     sentence = f"the service {name} has the targetPort {target}, but its pods have {ports}"
     advice = "then correct targetPort"
     return Diagnosis(
-        CauseKind.PORT, sentence, (service.reference,), command, advice, outlook=Outlook.LASTING
+        CauseKind.PORT, sentence, (service.reference,), command, advice, reason=Reason.WRONG_ROUTE
     )
 
 

@@ -30,7 +30,7 @@ from service_precheck.stack.model.routing.selectors import (
     selects_a_revision,
 )
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Subject
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import has_started
@@ -134,7 +134,10 @@ def _old_revision(cluster: Cluster, service: Service, server: Workload) -> Diagn
 
 
 def _diagnose(cluster: Cluster, fault: Fault, client: Object) -> Diagnosis:
-    return _cause_for(cluster, fault, client).with_outlook(Outlook.LASTING)
+    cause = _cause_for(cluster, fault, client)
+    return cause.with_reason(
+        Reason.MISSING if cause.kind is CauseKind.MISSING else Reason.WRONG_ROUTE
+    )
 
 
 def _cause_for(cluster: Cluster, fault: Fault, client: Object) -> Diagnosis:

@@ -15,7 +15,7 @@ from service_precheck.stack.model.containers.gate_log import GateLine
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.needs.skips import is_skipped
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Blocker, Blockers, Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.attempts import explain_attempt
@@ -198,7 +198,7 @@ class Dependencies:
         refusal = with_password_source(self._waiter, target, refusal)
         if not self._container.is_gate or refusal.kind is CauseKind.STARTING:
             return self._step(target, refusal)
-        step = self._step(target, refusal.with_outlook(Outlook.LASTING))
+        step = self._step(target, refusal.with_reason(Reason.REFUSED_LOGIN))
         return step.as_of(self._waiter.refused_at())
 
     def _with_service_name(self, target: Target) -> Target:

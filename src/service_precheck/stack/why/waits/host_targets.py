@@ -12,7 +12,7 @@ from service_precheck.stack.model.routing.localhost import (
 )
 from service_precheck.stack.model.routing.route import Route
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Blockers
 from service_precheck.stack.why.clients.causes import TOO_FEW_PODS, has_resolved
 from service_precheck.stack.why.clients.waiter import FailedAttempt, LiveWaiter
@@ -88,7 +88,7 @@ def _in_own_pod(waiter: LiveWaiter, port: int | None) -> Blockers:
         sentence = f"in {cluster.called(waiter.workload)}, {late.problem}"
         command = cluster.command(pod.namespace, f"get {waiter.workload} -o yaml")
         cause = waiter.blame(CauseKind.CYCLE, sentence, command, f"then {late.remedy}")
-        return [cause.with_outlook(Outlook.LASTING)]
+        return [cause.with_reason(Reason.CYCLE)]
     if waiter.container.must_end and not may_open_during_init(pod, port):
         return [cluster.subject(pod)]
     return []

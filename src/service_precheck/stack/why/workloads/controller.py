@@ -3,7 +3,7 @@
 from service_precheck.stack.model.api.workloads import WorkloadStatus
 from service_precheck.stack.model.objects.workloads import Inactivity, Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is_job
 from service_precheck.stack.why.pods.explainer import STUCK
 from service_precheck.stack.why.pods.pending import PendingPod
@@ -88,7 +88,7 @@ def switched_off(cluster: Cluster, workload: Workload, state: Inactivity) -> Dia
     objects = (workload.reference,)
     cause = Diagnosis(CauseKind.OFF, sentence, objects, command, advice, products=objects)
     # A queue or a person may resume the others at any time.
-    return cause.with_outlook(Outlook.LASTING) if state is Inactivity.SCALED_TO_ZERO else cause
+    return cause.with_reason(Reason.SCALED_TO_ZERO) if state is Inactivity.SCALED_TO_ZERO else cause
 
 
 def _way_to_start(workload: Workload, state: Inactivity) -> str:

@@ -7,7 +7,7 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.words import times
 from service_precheck.stack.why.pods.crashes import CrashedContainer
@@ -112,7 +112,7 @@ class JobAttempts:
         command = self._cluster.describe_command(self._job)
         sentence = f"{self._name} {state}"
         cause = Diagnosis(CauseKind.JOB, sentence, (self._job.reference,), command, advice)
-        return cause.with_outlook(Outlook.HOPELESS) if self._end else cause
+        return cause.with_reason(Reason.FAILED_JOB) if self._end else cause
 
 
 def _final_failure(job: Workload) -> Condition | None:

@@ -57,7 +57,7 @@ def _may_be_starting(cluster: Cluster, container: LiveContainer) -> bool:
 
 
 def _is_hopeless(step: Step) -> bool:
-    return isinstance(step.to, Diagnosis) and step.to.outlook is Outlook.HOPELESS
+    return isinstance(step.to, Diagnosis) and step.to.reason.outlook is Outlook.HOPELESS
 
 
 def _init_steps(cluster: Cluster, first: LiveContainer, later: list[LiveContainer]) -> list[Step]:

@@ -7,7 +7,7 @@ from service_precheck.core.text import listed
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subject, editable
 from service_precheck.stack.why.pods.missing import missing_in_message, reference_to
 from service_precheck.stack.why.producers.reports import quote_message
@@ -39,7 +39,7 @@ def rejection_steps(cluster: Cluster, workload: Workload) -> list[Step]:
     # Leave out the name of the pod that does not exist.
     message = rejection.message.rpartition("is forbidden: ")[2]
     cause = _with_way_to_retry(cluster, workload, _diagnose(cluster, workload, message))
-    step = Step(Subject(workload), words, cause.with_outlook(Outlook.LASTING), (message,))
+    step = Step(Subject(workload), words, cause.with_reason(Reason.REJECTED_POD), (message,))
     return [step.as_of(rejection.time)]
 
 
