@@ -190,6 +190,16 @@ def test_a_hopeless_cause_outside_the_release():
     assert run.seconds >= 60
 
 
+@pytest.mark.parametrize(
+    ("name", "result"), [("pricing", "lasting-cause"), ("checkout", "timeout")]
+)
+def test_a_missing_image_outside_the_release(name, result):
+    """It belongs to the third row, so it may last while something else is starting."""
+    snapshot = with_pull_error("not found")
+    add_slow_workload(snapshot)
+    assert rollout(snapshot, name, "slow", TIMEOUT, script=retrying(snapshot)).result == result
+
+
 def test_a_hopeless_cause_seen_once():
     """One look may mix the lists of two moments."""
     snapshot, healthy = Snapshot.of("command-not-found"), Snapshot.of("all-is-up")

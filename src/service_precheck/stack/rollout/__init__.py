@@ -3,7 +3,8 @@
 | module | what it knows |
 |---|---|
 | `follow` | when to look at the cluster, and how the wait ends |
-| `judge` | which causes have lasted long enough |
+| `decision` | which causes have lasted long enough |
+| `evidence` | which causes count |
 | `look` | which workloads are down right now, and why |
 | `readiness` | when a workload counts as up |
 | `changes` | what has changed since the last look |

@@ -12,7 +12,8 @@ from service_precheck.stack.why.answer.answer import Answer
 from service_precheck.system import clock
 
 from .changes import Changes
-from .judge import Judge, is_past_deadline
+from .decision import Decision, Memory, decide
+from .evidence import evidence_in, is_past_deadline
 from .look import Look, Looker
 from .release import Release
 
@@ -75,7 +76,7 @@ class Follower:
         self._timeout = timeout
         self._changes = Changes(api, release)
         self._looker = Looker(api, release, self._changes.last_seen, logs=logs)
-        self._judge = Judge(grace)
+        self._grace = grace
         self._began = clock.monotonic()
         self._began_in_cluster = api.now()
 
@@ -86,6 +87,7 @@ class Follower:
     def follow(self) -> Result:
         """Block until the wait ends. Raises UsageError if the first or the last look fails."""
         look: Look | None = None
+        memory = Memory()
         while True:
             requests, cpu_time = self._api.count, time.process_time()
             is_first, is_last = look is None, self._elapsed >= self._timeout
@@ -100,11 +102,12 @@ class Follower:
                     raise
                 self._progress.fail(self._elapsed, error)
             else:
-                if ending := self._ending(look, is_last=is_last):
+                memory, decision = decide(memory, evidence_in(look), self._grace)
+                if ending := self._ending(look, decision, is_last=is_last):
                     seconds = self._elapsed
                     return Result(ending, seconds, look.answer() if look.down else None)
                 self._progress.update(self._elapsed, look)
-                due = min(self._judge.next_decision, look.up_at) - self._api.now()
+                due = min(decision.next_look, look.up_at) - self._api.now()
             idle_pause = max(
                 IDLE_PAUSE_PER_REQUEST * (self._api.count - requests),
                 IDLE_PAUSE_PER_CPU_SECOND * (time.process_time() - cpu_time),
@@ -114,10 +117,10 @@ class Follower:
                 self._changes.start(look.present)
             self._pause(min(idle_pause, MAX_PAUSE_SECONDS), due)
 
-    def _ending(self, look: Look, *, is_last: bool) -> Ending | None:
+    def _ending(self, look: Look, decision: Decision, *, is_last: bool) -> Ending | None:
         if not look.down:
             return Ending.UP
-        if self._judge.is_lasting(look):
+        if decision.is_lasting:
             return Ending.LASTING_CAUSE
         if is_past_deadline(look, self._began_in_cluster):
             return Ending.PROGRESS_DEADLINE

@@ -1,0 +1,91 @@
+"""Reduce a look to the few facts from which `decision` decides.
+
+A *suspect* is a cause that certainly keeps an object of the release down, and whose outlook is not
+open. Any other object that is down counts as *starting*.
+"""
+
+import math
+from collections.abc import Hashable
+
+from service_precheck.stack.why.answer.answer import Explanation
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.outlook import Outlook
+from service_precheck.stack.why.answer.steps import Diagnosis, Subject
+
+from .decision import Evidence, Suspect
+from .look import Look
+from .readiness import progress_of
+
+
+def evidence_in(look: Look) -> Evidence:
+    """Return the facts of a look."""
+    suspects = _suspects(look)
+    held = {reference for suspect in suspects.values() for reference in suspect.held}
+    waiting = {Subject(resource).reference for resource in look.down}
+    has_starting_sibling = False
+    for item in look.explanations:
+        last = item.steps[-1]
+        if item.cause.reason.outlook is Outlook.OPEN:
+            waiting.add(last.subject.reference)
+        if last.kind is CauseKind.STARTING and last.waits and last.subject.reference in held:
+            has_starting_sibling = True
+    return Evidence(
+        look.cluster.now,
+        suspects,
+        starting=frozenset(waiting - held),
+        pods_up={item.reference: progress_of(look.cluster, item) for item in look.present},
+        has_starting_sibling=has_starting_sibling,
+        is_stale=any(workload.has_stale_status for workload in look.present),
+    )
+
+
+def _suspects(look: Look) -> dict[Hashable, Suspect]:
+    down = {Subject(resource).reference for resource in look.down}
+    found: dict[Hashable, Suspect] = {}
+    for item in look.explanations:
+        times = _times_held(item)
+        true_at = max((times[subject] for subject in times if subject.reference in down), default=0)
+        outlook = _outlook(look, item)
+        if true_at and outlook is not Outlook.OPEN:
+            held = frozenset(subject.reference for subject in times if times[subject])
+            # Unlike its sentence, these parts of a cause stay the same.
+            key = item.cause.kind, frozenset(item.cause.objects), item.cause.products, outlook
+            found[key] = Suspect(outlook, held, true_at)
+    return found
+
+
+def _outlook(look: Look, explanation: Explanation) -> Outlook:
+    """Somebody may be about to replace a workload of another release, such as an old Job."""
+    outlook = explanation.cause.reason.outlook
+    last = explanation.steps[-1].subject.reference
+    if outlook in (Outlook.HOPELESS, Outlook.REFUSED) and last not in look.release.workloads:
+        return Outlook.LASTING
+    return outlook
+
+
+def _times_held(explanation: Explanation) -> dict[Subject, float]:
+    """Return the last time at which the cause certainly kept each subject down, or 0."""
+    steps = explanation.steps
+    if not any(step.kind for step in steps):
+        # A cycle is only as certain as its weakest step.
+        time = min(step.true_at for step in steps if step.waits)
+        return dict.fromkeys((step.subject for step in steps if step.waits), time)
+    times: dict[Subject, float] = {}
+    for step in reversed(steps):
+        if step.waits and not step.is_limited:
+            onward = math.inf if isinstance(step.to, Diagnosis) else times.get(step.to, 0)
+            times[step.subject] = max(times.get(step.subject, 0), min(step.true_at, onward))
+    return times
+
+
+def is_past_deadline(look: Look, since: float) -> bool:
+    """Return True if a Deployment has exceeded `progressDeadlineSeconds` after a time.
+
+    The condition of an earlier attempt stays until Kubernetes retries, even after a fix.
+    """
+    for workload in look.present:
+        progress = workload.condition("Progressing")
+        is_new = progress.last_update_time >= since and not workload.has_stale_status
+        if is_new and progress.reason == "ProgressDeadlineExceeded" and workload in look.down:
+            return True
+    return False
