@@ -92,14 +92,32 @@ def test_the_grace_period_begins_after_the_other_starts():
     assert 160 <= run.seconds < 200
 
 
+BUSY = "unexpected status from HEAD request: 429 Too Many Requests"
+ON_AKS = (
+    ', failed to pull and unpack image "a": failed to authorize: failed to fetch anonymous token: '
+    "unexpected status from GET request: 401 Unauthorized]"
+)
+CRI_O = "reading manifest 2 in registry.invalid/pricing: "
+
+
 @pytest.mark.parametrize(
     ("message", "result"),
     [
         ("registry.invalid/pricing:2: not found", "lasting-cause"),
         ("pull access denied, repository does not exist", "lasting-cause"),
         ("dial tcp: lookup registry.invalid: no such host", "lasting-cause"),
+        (f"{CRI_O}authentication required", "lasting-cause"),
+        (f"{CRI_O}name unknown: repository name not known to registry", "lasting-cause"),
+        ('no image found in image index for architecture "amd64"', "lasting-cause"),
         ("429 Too Many Requests - Server message: toomanyrequests", "timeout"),
         ("failed to authorize: failed to fetch anonymous token: i/o timeout", "timeout"),
+        (BUSY + ON_AKS, "timeout"),
+        (f"unexpected EOF{ON_AKS}", "timeout"),
+        ("(Mirrors also failed: [mirror/pricing:2: manifest unknown]): toomanyrequests", "timeout"),
+        (
+            "HEAD https://mirror/v2/pricing/manifests/2?ns=registry.invalid: 404 Not Found",
+            "timeout",
+        ),
     ],
 )
 def test_the_answer_of_a_registry(message, result):
@@ -107,6 +125,38 @@ def test_the_answer_of_a_registry(message, result):
     snapshot = with_pull_error(message)
     add_slow_workload(snapshot)
     assert rollout(snapshot, TIMEOUT, script=retrying(snapshot)).result == result
+
+
+def test_a_missing_tag_on_aks():
+    """The answer does not blame the credentials for the last, anonymous attempt."""
+    snapshot = with_pull_error(f"registry.invalid/pricing:2: not found{ON_AKS}")
+    run = rollout(snapshot, script=retrying(snapshot))
+    assert run.result == "lasting-cause"
+    assert "not found" in run.stdout
+    assert "401" not in run.stdout
+
+
+def test_a_missing_command_under_cri_o():
+    """CRI-O fails to create the container, where containerd fails to start it."""
+    snapshot = Snapshot.of("secret-missing")
+    message = "container create failed: executable file `serve` not found in $PATH"
+    waiting = {"reason": "CreateContainerError", "message": message}
+    statuses(snapshot.manifest("Pod", "api"))[-1]["state"] = {"waiting": waiting}
+    run = rollout(snapshot)
+    assert (run.result, run.kinds) == ("lasting-cause", ["container"])
+    assert run.seconds < 5
+
+
+def test_a_volume_that_lacks_a_key():
+    """The kubelet's message names only the volume, and the pod's spec shows the rest."""
+    snapshot = Snapshot.of("configmap-volume-missing")
+    for item in snapshot.objects:
+        if item.get("reason") == "FailedMount":
+            start = item["message"].partition(" : ")[0]
+            item["message"] = f"{start} : configmap references non-existent config key: a.conf"
+    run = rollout(snapshot, script=retrying(snapshot))
+    assert run.result == "lasting-cause"
+    assert re.search(r"the configmap \S+ has no key a.conf", run.document["answer"])
 
 
 def test_a_pull_secret_that_the_release_may_still_write():

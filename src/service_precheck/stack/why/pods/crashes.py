@@ -14,13 +14,12 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind, containers_of
 from service_precheck.stack.why.reading.destinations import place_in
 
-from .explainer import WRONG_PROBE, ContainerExplainer, refused_port
+from .explainer import NO_COMMAND, WRONG_PROBE, ContainerExplainer, refused_port
 
 # If a container has ended for one of these reasons, its log does not explain why.
 REASONS_WITHOUT_LOG = ("OOMKilled", "StartError", "ContainerCannotRun")
 _SIGNALS = {137: "SIGKILL", 139: "SIGSEGV", 143: "SIGTERM"}
-# The words of the runtime, and the exit status of a shell, for a command that does not exist.
-_NO_COMMAND = re.compile(r'exec: ".*(not found|no such file|permission denied)')
+# The exit status of a shell for a command that does not exist.
 _NOT_FOUND_STATUS = 127
 # The runtime logs only `exec PATH: ERROR` if the kernel cannot run the command's file.
 _EXEC_ERRORS = {
@@ -74,7 +73,7 @@ class CrashedContainer(ContainerExplainer):
     def _not_started(self) -> Step:
         message = self._container.end.message.rpartition("process: ")[2]
         message = message.removeprefix("error during container init: ").removesuffix(": unknown")
-        reason = Reason.NO_COMMAND if _NO_COMMAND.search(message) else Reason.CRASH
+        reason = Reason.NO_COMMAND if NO_COMMAND.search(message) else Reason.CRASH
         return self._cannot_run("cannot start", f"the command of {self._name}", message, reason)
 
     def _hook_failure(self) -> str:

@@ -17,6 +17,8 @@ MOMENT = 10
 # The kubelet's words for a probe that gets a status from 400 to 499.
 CLIENT_ERROR = "statuscode: 4"
 WRONG_PROBE = re.compile(rf"{CLIENT_ERROR}|executable file not found|: not found")
+# The words of containerd and CRI-O for a command that does not exist.
+NO_COMMAND = re.compile(r'(exec: "|executable file `).*(not found|no such file|permission denied)')
 ASK_AGAIN = "if you have just fixed something, run precheck why again"
 
 

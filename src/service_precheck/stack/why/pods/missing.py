@@ -5,6 +5,8 @@ from dataclasses import replace
 
 from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.api.sources import SourceKind
+from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
@@ -18,6 +20,7 @@ _NOT_FOUND = re.compile(
     re.IGNORECASE,
 )
 _NO_KEY = re.compile(r"couldn't find key (\S+) in (Secret|ConfigMap) [\w-]+/([\w.-]+)")
+_NO_ITEM = re.compile(r'volume "([\w-]+)" : .*references non-existent (secret|config) key: (\S+)')
 
 
 def reference_to(kind: str, namespace: str, name: str) -> Reference:
@@ -50,6 +53,18 @@ def missing_in_message(cluster: Cluster, message: str, user: Workload) -> Diagno
         key, kind, name = found.groups()
         return _missing_key(cluster, reference_to(kind, user.namespace, name), key, user)
     return None
+
+
+def missing_for_volume(cluster: Cluster, message: str, pod: Pod) -> Diagnosis | None:
+    """Like `missing_in_message`. For a missing key, the kubelet names only the volume."""
+    user = cluster.stack.owner(pod)
+    if found := _NO_ITEM.search(message):
+        volume, word, key = found.groups()
+        kind = SourceKind.SECRET if word == "secret" else SourceKind.CONFIG_MAP
+        names = {source.name for source in pod.pod.volume(volume).sources if source.kind is kind}
+        if len(names) == 1:
+            return _missing_key(cluster, reference_to(kind, pod.namespace, names.pop()), key, user)
+    return missing_in_message(cluster, message, user)
 
 
 def _missing_key(cluster: Cluster, resource: Reference, key: str, user: Workload) -> Diagnosis:

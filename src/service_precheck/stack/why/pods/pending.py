@@ -14,8 +14,9 @@ from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, edi
 from service_precheck.stack.why.reading.containers import LiveContainer, containers_of
 from service_precheck.targets.app_image import APP_IMAGE
 
-from .explainer import MOMENT, STUCK, Explainer
-from .missing import missing_in_message, reference_to
+from . import pull_errors
+from .explainer import MOMENT, NO_COMMAND, STUCK, Explainer
+from .missing import missing_for_volume, missing_in_message, reference_to
 
 _NEVER_PULLED = ("ErrImageNeverPull", "InvalidImageName")
 _IMAGE_REASONS = ("ErrImagePull", "ImagePullBackOff", *_NEVER_PULLED)
@@ -31,12 +32,6 @@ _MOUNT_ROUND = 150
 _FIRST_MOUNT = 15
 # containerd before 2.1 takes an image volume for a folder without a path.
 _NO_IMAGE_VOLUMES = 'failed to mkdir ""'
-# A registry requires credentials, or rejects them.
-_DENIED = re.compile(r"authoriz|authenticat|credentials|denied|forbidden", re.IGNORECASE)
-# Any other failure of a pull, such as a timeout or a rate limit, may pass.
-_REFUSED = re.compile(
-    r"(?i)not found|manifest unknown|denied|unauthorized|forbidden|no basic auth|no such host"
-)
 # The kubelet tries to create a container again within this many seconds, and to pull an image
 # within that many. It drops the events of a pod that has had many.
 _CREATE_ROUND = 20
@@ -63,6 +58,10 @@ class PendingPod(Explainer):
             reason = Reason.RUNS_AS_ROOT
             sentence = f"{self._name} must not run as root, but its image names no other user ID"
             advice = self._edit("then set runAsUser")
+        elif NO_COMMAND.search(message):
+            reason = Reason.NO_COMMAND
+            sentence = f"the command of {self._name} cannot run"
+            advice = self._edit("then correct the command or the image")
         quotes = container.quoted([message.partition(" (pod: ")[0]])
         cause = self._cause(
             CauseKind.CONTAINER,
@@ -97,6 +96,7 @@ class PendingPod(Explainer):
         image = self._missing_image(container)
         event = self._last_event("Failed", start=f'Failed to pull image "{image}"')
         message = event.message if event else container.waiting.message
+        message = pull_errors.without_anonymous_attempt(message)
         action = "then correct the image or imagePullSecrets"
         if "dial tcp" in message:
             action = "then check the node's access to the registry, or correct the image"
@@ -111,17 +111,14 @@ class PendingPod(Explainer):
                 "policy off; then recreate the pods"
             )
             cause = Diagnosis(CauseKind.IMAGE, sentence, (_POLICY,), command, advice)
-        if _DENIED.search(message):
+        if pull_errors.is_about_login(message):
             cause = replace(cause, products=self._pod.pull_secrets)
-        # Each layer of the container runtime repeats the image before it adds its own words.
-        reason = message.rpartition('": ')[2]
+        reason = pull_errors.reason_in(message, image, has_pull_secrets=bool(cause.products))
         tried = max(event.time if event else 0, self._cluster.now - _PULL_ROUND)
         if container.waiting.reason in _NEVER_PULLED:
-            cause, tried = cause.with_reason(Reason.NO_IMAGE), self._cluster.now - _CREATE_ROUND
-        elif _REFUSED.search(reason.replace(image, "")):
-            refusal = Reason.PRIVATE_IMAGE if _DENIED.search(message) else Reason.NO_IMAGE
-            cause = cause.with_reason(Reason.REFUSED_PULL_SECRET if cause.products else refusal)
-        return self._step(f"cannot start{container.which}", cause, reason).as_of(tried)
+            reason, tried = Reason.NO_IMAGE, self._cluster.now - _CREATE_ROUND
+        words, quote = f"cannot start{container.which}", pull_errors.last_words(message)
+        return self._step(words, cause.with_reason(reason), quote).as_of(tried)
 
     def not_set_up(self) -> list[Step]:
         """Explain why the kubelet has not begun with the pod's containers."""
@@ -159,7 +156,7 @@ class PendingPod(Explainer):
         """Return a step for each object that a volume lacks, or else for the newest failure."""
         steps: dict[Diagnosis, Step] = {}
         for event in failures:
-            if cause := missing_in_message(self._cluster, event.message, self._workload):
+            if cause := missing_for_volume(self._cluster, event.message, self._pod):
                 step = self._step("cannot start", cause, event.message)
                 steps.setdefault(cause, step.as_of(event.time))
         if steps:
