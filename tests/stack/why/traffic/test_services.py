@@ -56,6 +56,20 @@ def test_a_dead_end_besides_a_working_service(port: int, *, may_work: bool) -> N
     assert is_up_with_note(snapshot, "hotel", "8000", "8080") is may_work
 
 
+def test_a_further_service_as_in_kong() -> None:
+    """Another Service offers the main port, and the probed one is only for the status."""
+    snapshot = recorded(stacks.target_port)
+    ports = snapshot.manifest("Pod", "hotel")["spec"]["containers"][0]["ports"]
+    ports[0]["name"] = "status"
+    ports.append({"name": "proxy", "containerPort": 9000})
+    proxy = copy.deepcopy(snapshot.manifest("Service", "hotel"))
+    proxy["metadata"]["name"] = "proxy"
+    proxy["spec"]["ports"] = [{"port": 443, "targetPort": 9000}]
+    assert causes(snapshot) == [("port", "service/hotel")]
+    snapshot.objects.append(proxy)
+    assert is_up_with_note(snapshot, "hotel", "8000")
+
+
 def test_pods_that_declare_only_a_port_for_probes() -> None:
     """They must serve on another one, so the Service gets only a note."""
     snapshot = recorded(stacks.target_port)

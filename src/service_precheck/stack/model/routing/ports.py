@@ -14,7 +14,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from .faults import UndeclaredPort, UnknownPortName
 from .selectors import pods_behind, servers, services_of
 
-_SIDE_PORT = re.compile("admin|health|management|metrics|probe")
+_SIDE_PORT = re.compile("admin|health|management|metrics|probe|status")
 
 
 @dataclass(frozen=True)
@@ -144,22 +144,22 @@ def dead_end(service: Service, stack: Stack) -> UndeclaredPort | None:
 def may_be_further_port(suspicion: UndeclaredPort, stack: Stack) -> bool:
     """Return True if the pods' own ports have other purposes, so that a dead end may work.
 
-    They are only for health checks and metrics, or another Service offers the probed one.
+    Other Services offer the probed port, or all that are not for health checks and metrics.
     """
-    if all(_SIDE_PORT.search(name) for name in suspicion.declared.values()):
-        return True
+    offered: set[int | None] = set()
+    probed: set[int] = set()
     for server in servers(suspicion.service, stack):
+        probed.update(_probed_ports(server))
         for other in services_of(server, stack):
-            if suspicion.port not in other.ports and _offers_probed_port(other, server):
-                return True
-    return False
+            if other.has_cluster_ip and suspicion.port not in other.ports:
+                offered |= reached_ports(other, server)
+    main = {port for port, name in suspicion.declared.items() if not _SIDE_PORT.search(name)}
+    return main <= offered or not offered.isdisjoint(probed)
 
 
-def _offers_probed_port(service: Service, server: Workload) -> bool:
-    if not service.has_cluster_ip:
-        return False
-    reached = {backend_at(server, target_port(service, port)).port for port in service.ports}
-    return not reached.isdisjoint(_probed_ports(server))
+def reached_ports(service: Service, server: Workload) -> set[int | None]:
+    """Return the ports of a workload that a Service forwards to. None is an unknown name."""
+    return {backend_at(server, target_port(service, port)).port for port in service.ports}
 
 
 def _may_listen(workload: Workload, port: int, stack: Stack) -> bool:
