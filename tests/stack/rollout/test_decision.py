@@ -31,7 +31,7 @@ def stops_after(facts):
         (Outlook.HOPELESS, 2, 2),
         (Outlook.REFUSED, 60, 60),
         (Outlook.LASTING, 60, 160),
-        (Outlook.UNSCHEDULABLE, 120, 220),
+        (Outlook.UNSCHEDULABLE, 300, 400),
     ],
 )
 def test_the_rows(outlook, alone, beside_a_start):

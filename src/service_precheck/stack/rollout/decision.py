@@ -165,6 +165,6 @@ def _end_of_grace(memory: Memory, since: float, outlook: Outlook, grace: float) 
         case Outlook.REFUSED:
             return since + grace
         case Outlook.UNSCHEDULABLE:
-            return quiet_since + 2 * grace
+            return quiet_since + 5 * grace
         case _:
             return quiet_since + grace

@@ -4,6 +4,7 @@ import re
 
 from service_precheck.core.text import listed
 from service_precheck.stack.model.api.sources import Volume
+from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Claim, Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import as_selector
@@ -11,9 +12,10 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step
 from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.requests import only
 
 from .claims import last_report, unbound
-from .explainer import MOMENT, STUCK, Explainer
+from .explainer import MOMENT, Explainer
 from .missing import missing, reference_to
 
 # A node for which the scheduler gives one of these reasons may have the right labels.
@@ -21,6 +23,7 @@ _NOT_LABELS = re.compile(r"unschedulable|free ports|pod affinity|anti-affinity|t
 _SHORTAGE = re.compile(r"Insufficient ([\w./-]*\w)")
 # The Cluster Autoscaler and Karpenter announce a node with these events.
 _NEW_NODE = ("TriggeredScaleUp", "Nominated")
+_NEW_NODE_SECONDS = 600
 # The rest of the message is about the scheduler's attempts to make room.
 _APPENDIX = re.compile(r" (?:preemption:|no new claims to deallocate)")
 
@@ -69,13 +72,21 @@ class UnscheduledPod(Explainer):
         if not self._message:
             kind = CauseKind.STARTING if self._age < MOMENT else CauseKind.SCHEDULING
             return self._cause(kind, f"{self._name} waits for the scheduler {spec.scheduler_name}")
-        if self._age < 5 * STUCK and self._is_promised_a_node():
+        announcements = self._announcements()
+        if self._age < _NEW_NODE_SECONDS and any(e.is_about(self._pod) for e in announcements):
             return self._cause(CauseKind.STARTING, f"{self._name} waits for a new node")
-        return self._cause_in_message().with_reason(Reason.NO_NODE)
+        cause = self._cause_in_message()
+        # A pod gets no event if it fits the node that another pod has asked for.
+        if any(self._cluster.now - event.time < _NEW_NODE_SECONDS for event in announcements):
+            return cause
+        if self._cluster.is_draining(self._pod.namespace):
+            return cause
+        return cause.with_reason(Reason.NO_NODE)
 
-    def _is_promised_a_node(self) -> bool:
-        events = [self._cluster.events(self._pod, f"reason={reason}") for reason in _NEW_NODE]
-        return any(events)
+    def _announcements(self) -> list[Event]:
+        get, namespace = self._cluster.requests.get, self._pod.namespace
+        lists = (get("events", namespace, fields=f"reason={reason}") for reason in _NEW_NODE)
+        return [event for events in lists for event in only(Event, events)]
 
     def _cause_in_message(self) -> Diagnosis:
         # The scheduler lists the reasons of all nodes. A shortage is the cause on those that passed

@@ -182,6 +182,11 @@ class Cluster:
                 subjects += self.subjects(workload)
         return list(dict.fromkeys(subjects))
 
+    def is_draining(self, namespace: str) -> bool:
+        """Return True if a deleted pod may still hold its share of a node, a port or a quota."""
+        pods = (pod for pod in self.stack.pods if pod.namespace == namespace)
+        return any(pod.metadata.deletion_timestamp > self.now for pod in pods)
+
     def count_ready(self, workload: Workload) -> int:
         """Return how many pods of a workload are ready."""
         return len(self._ready_among(self.stack.pods_of(workload)))

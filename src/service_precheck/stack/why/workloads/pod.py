@@ -146,6 +146,9 @@ def crash_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
     """Return why a container has ended. If its log blames a Service, go on there."""
     # A container that could not even start has no time for that.
     tried = container.end.started_at or container.ended
+    if container.pod.pod.host_network and cluster.is_draining(container.pod.namespace):
+        # The old pod may still listen on its port.
+        tried = 0
     return [step.as_of(tried) for step in _reasons_for_crash(cluster, container)]
 
 

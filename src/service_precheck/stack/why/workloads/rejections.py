@@ -39,8 +39,9 @@ def rejection_steps(cluster: Cluster, workload: Workload) -> list[Step]:
     # Leave out the name of the pod that does not exist.
     message = rejection.message.rpartition("is forbidden: ")[2]
     cause = _with_way_to_retry(cluster, workload, _diagnose(cluster, workload, message))
-    step = Step(Subject(workload), words, cause.with_reason(Reason.REJECTED_POD), (message,))
-    return [step.as_of(rejection.time)]
+    if "exceeded quota" not in message or not cluster.is_draining(workload.namespace):
+        cause = cause.with_reason(Reason.REJECTED_POD)
+    return [Step(Subject(workload), words, cause, (message,)).as_of(rejection.time)]
 
 
 def _webhook_steps(
