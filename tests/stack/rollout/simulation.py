@@ -97,6 +97,26 @@ def retrying(snapshot: Snapshot) -> Script:
     return script
 
 
+def with_retries_left(log: str) -> Snapshot:
+    """Return a stack whose Job `migrate` has failed twice with this log, and will try again."""
+    snapshot = Snapshot.of("migration-failed")
+    snapshot.manifest("Job", "migrate")["status"] = {"failed": 2}
+    snapshot.logs |= {key: log for key in snapshot.logs if key.startswith("shop/migrate")}
+    return snapshot
+
+
+def failing_again(snapshot: Snapshot) -> Script:
+    """Return a script in which an attempt of the Job `migrate` has always just failed."""
+
+    def script(_elapsed: float) -> None:
+        now = ago(snapshot, 0)
+        for item in snapshot.objects:
+            for status in statuses(item) if item["metadata"]["name"].startswith("migrate") else ():
+                status["state"]["terminated"] |= {"startedAt": now, "finishedAt": now}
+
+    return script
+
+
 def statuses(item: Json) -> list[Json]:
     status = item.get("status", {})
     return [*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())]

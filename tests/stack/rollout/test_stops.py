@@ -6,7 +6,14 @@ import re
 import pytest
 
 from tests.stack.broken import IN_CLUSTER
-from tests.stack.rollout.simulation import replace_workload, retrying, rollout, statuses
+from tests.stack.rollout.simulation import (
+    failing_again,
+    replace_workload,
+    retrying,
+    rollout,
+    statuses,
+    with_retries_left,
+)
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.situations import ago, condition, waiting_for_api
 
@@ -15,7 +22,7 @@ ENDS = {
     "up": ("up", 0, 15),
     "at once": ("lasting-cause", 2, 5),
     "grace": ("lasting-cause", 60, 115),
-    "twice the grace": ("lasting-cause", 120, 140),
+    "five times the grace": ("lasting-cause", 300, 320),
     "timeout": ("timeout", 150, 151),
 }
 TIMEOUT = "--timeout=150s"
@@ -40,8 +47,12 @@ def add_slow_workload(snapshot):
 def test_every_stack(stack):
     """Each cause has the outlook in its `expected.txt`."""
     snapshot = Snapshot.of(str(stack))
-    run = rollout(snapshot, TIMEOUT, script=retrying(snapshot))
     result, first, last = ENDS[stack.line("rollout")]
+    run = rollout(
+        snapshot,
+        f"--timeout={max(first + 30, 150) if result != 'timeout' else 150}s",
+        script=retrying(snapshot),
+    )
     assert run.result == result
     assert first <= run.seconds <= last
     assert run.status == (result != "up")
@@ -196,12 +207,77 @@ def test_a_status_that_is_newer_than_the_list_of_pods():
 
 
 @pytest.mark.parametrize("reason", ["TriggeredScaleUp", "Nominated"])
-def test_an_announced_node(reason):
-    """The Cluster Autoscaler and Karpenter may need longer than twice the grace period."""
+@pytest.mark.parametrize(
+    ("pod", "age", "result"),
+    [({}, 0, "timeout"), ({"uid": "x"}, 0, "timeout"), ({"uid": "x"}, 3000, "lasting-cause")],
+)
+def test_an_announced_node(reason, pod, age, result):
+    """The Cluster Autoscaler and Karpenter announce it only to the first pod that needs it."""
     snapshot = Snapshot.of("no-node-has-the-cpu")
-    events = [item for item in snapshot.objects if item.get("reason") == "FailedScheduling"]
-    snapshot.objects.append(events[0] | {"reason": reason, "type": "Normal"})
-    assert rollout(snapshot, TIMEOUT).result == "timeout"
+    event = next(item for item in snapshot.objects if item.get("reason") == "FailedScheduling")
+    event = event | {
+        "reason": reason,
+        "type": "Normal",
+        "involvedObject": event["involvedObject"] | pod,
+    }
+    snapshot.objects.append(
+        event | {"eventTime": None, "series": None, "lastTimestamp": ago(snapshot, age)}
+    )
+    assert rollout(snapshot, TIMEOUT, "--grace=10s").result == result
+
+
+@pytest.mark.parametrize(
+    "stack", ["no-node-has-the-cpu", "quota-refuses-the-pod", "crash-with-last-words"]
+)
+def test_an_old_pod_that_drains(stack):
+    """It holds its CPU, its share of the quota and the node's port until its grace period ends."""
+    snapshot = Snapshot.of(stack)
+    for item in snapshot.objects:
+        if item["kind"] == "Pod":
+            item["spec"]["hostNetwork"] = True
+    old = Snapshot.of("all-is-up").manifest("Pod", "orders")
+    old["metadata"] |= {"name": "old", "deletionTimestamp": ago(snapshot, -200), "labels": {}}
+    snapshot.objects.append(old)
+    run = rollout(snapshot, "--grace=10s", script=retrying(snapshot))
+    assert run.result == "lasting-cause"
+    assert run.seconds > 200
+
+
+@pytest.mark.parametrize(
+    ("log", "fails_again", "result"),
+    [
+        ("ERROR: column email already exists", True, "lasting-cause"),
+        ("ERROR: column email already exists", False, "timeout"),
+        ("dial tcp db.example.org:5432: connect: connection refused", True, "timeout"),
+    ],
+)
+def test_a_job_with_retries_left(log, fails_again, result):
+    """Its attempts count like crashes, unless they blame a server that is away."""
+    snapshot = with_retries_left(log)
+    script = failing_again(snapshot) if fails_again else lambda _: None
+    run = rollout(snapshot, "job/migrate", TIMEOUT, script=script)
+    assert run.result == result
+    assert run.seconds >= 60
+
+
+@pytest.mark.parametrize(
+    ("stack", "name", "result"),
+    [
+        ("crash-with-last-words", "search", "lasting-cause"),
+        ("readiness-gets-404", "api", "timeout"),
+    ],
+)
+def test_a_stateful_set_that_keeps_an_old_pod(stack, name, result):
+    """It replaces the pod only after that has become ready. A slow one still may."""
+    snapshot = Snapshot.of(stack)
+    workload, pod = snapshot.manifest("Deployment", name), snapshot.manifest("Pod", name)
+    workload.update(kind="StatefulSet", status={"observedGeneration": 1, "updateRevision": "new"})
+    owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": name, "controller": True}
+    labels = {"app": name, "controller-revision-hash": "old"}
+    pod["metadata"] |= {"name": f"{name}-0", "ownerReferences": [owner], "labels": labels}
+    run = rollout(snapshot, name, TIMEOUT, script=retrying(snapshot))
+    assert (run.result, run.kinds) == (result, ["outdated"])
+    assert run.seconds >= 60
 
 
 @pytest.mark.parametrize(("is_ready", "result"), [(False, "timeout"), (True, "lasting-cause")])

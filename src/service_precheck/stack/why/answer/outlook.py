@@ -13,15 +13,15 @@ class Outlook(Enum):
     # No other workload can take such a cause away.
     REFUSED = "after the grace period"
     LASTING = "after the grace period, which begins when nothing else is starting"
-    # A new node takes time.
-    UNSCHEDULABLE = "likewise, but after twice as long"
+    # A new node can take four minutes.
+    UNSCHEDULABLE = "likewise, but after five times as long"
     OPEN = "only at the timeout"
 
 
 class Reason(Enum):
     """What exactly is wrong, and its outlook. A `CauseKind` is too coarse for that."""
 
-    FAILED_JOB = Outlook.HOPELESS, "a Job has finally failed"
+    FAILED_JOB = Outlook.HOPELESS, "a Job or a single pod has finally failed"
     NO_COMMAND = Outlook.HOPELESS, "command not found"
     RUNS_AS_ROOT = Outlook.HOPELESS, "the image runs as root"
     INVALID_TARGET = Outlook.HOPELESS, "a gate has an invalid target"
@@ -31,6 +31,8 @@ class Reason(Enum):
     PRIVATE_IMAGE = Outlook.REFUSED, "the registry denies a pod without pull secrets"
 
     CRASH = Outlook.LASTING, "a crash, also through a liveness probe or a hook"
+    FAILING_JOB = Outlook.LASTING, "a Job's attempts keep failing, and blame no server"
+    OLD_POD = Outlook.LASTING, "a StatefulSet keeps a broken old pod"
     OUT_OF_MEMORY = Outlook.LASTING, "out of memory"
     BROKEN_LOOP = Outlook.LASTING, "a wait loop lacks its command"
     REFUSED_LOGIN = Outlook.LASTING, "a gate's refused login"
@@ -42,7 +44,10 @@ class Reason(Enum):
     SCALED_TO_ZERO = Outlook.LASTING, "a dependency that is scaled to zero"
     CYCLE = Outlook.LASTING, "any other cycle"
 
-    NO_NODE = Outlook.UNSCHEDULABLE, "no node fits, unless an autoscaler has announced one"
+    NO_NODE = (
+        Outlook.UNSCHEDULABLE,
+        "no node fits, unless an autoscaler has announced one in the namespace",
+    )
 
     OTHER = Outlook.OPEN, "readiness probes, refused connections, and everything else"
 

@@ -10,6 +10,7 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.words import times
+from service_precheck.stack.why.logs.quotes import connection_errors
 from service_precheck.stack.why.pods.crashes import CrashedContainer
 from service_precheck.stack.why.pods.pending import PendingPod
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -72,7 +73,14 @@ class JobAttempts:
         steps = crash_steps(self._cluster, container)
         deeper = [step for step in steps if step.kind not in (CauseKind.BACK_OFF, CauseKind.CRASH)]
         if not deeper:
-            return [replace(CrashedContainer(self._cluster, container).step(), to=cause)]
+            crashed = CrashedContainer(self._cluster, container)
+            step = replace(crashed.step(), to=cause)
+            if self._end or connection_errors(crashed.last_log()):
+                return [step]
+            # As for any crash, only a new failure counts. A running attempt may still succeed.
+            is_trying = any(item.running_since for item in self._containers)
+            tried = 0 if is_trying else container.end.started_at or container.ended
+            return [replace(step, to=cause.with_reason(Reason.FAILING_JOB)).as_of(tried)]
         if self._end:
             # Something else has made the job fail, but somebody must also create it again.
             deeper.append(self._status_step(cause))

@@ -1,5 +1,6 @@
 """Choose what to examine if a workload is not up: some of its pods, or its controller."""
 
+import math
 from collections.abc import Hashable
 from dataclasses import replace
 
@@ -7,7 +8,8 @@ from service_precheck.stack.model.needs.waits import waits
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.steps import Step, Subject, are_only_slow, is_job
+from service_precheck.stack.why.answer.outlook import Reason
+from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, are_only_slow, is_job
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import containers_of, main_containers
 from service_precheck.stack.why.traffic.ports import not_listening
@@ -59,15 +61,34 @@ def _present_steps(cluster: Cluster, workload: Workload, pod_name: str) -> list[
         steps: list[Step] = []
         for pod in samples:
             own = pod_steps(cluster, pod)
-            steps += own if cluster.has_new_template(pod) else map(Step.as_guess, own)
+            steps += own if _counts(cluster, workload, pod) else map(Step.as_guess, own)
         if failure := failed_update(cluster, workload):
             return [*steps, failure]
+        if isinstance(workload, Pod) and workload.state.phase == "Failed":
+            return list(map(_as_final, steps))
         return _redirect_if_outdated(cluster, workload, pod_name, samples[0], steps)
     if pods and (pod_name or cluster.is_up(workload)):
         if preview := idle_preview(cluster, workload):
             return [preview]
         return _ready_too_early(cluster, pods[0])
     return controller_steps(cluster, workload, pod_name)
+
+
+def _counts(cluster: Cluster, workload: Workload, pod: Pod) -> bool:
+    """Return False for an old pod whose faults may end with its replacement."""
+    if cluster.has_new_template(pod):
+        return True
+    waits_for_it = workload.is_ordered and not workload.updates_on_delete
+    return (
+        waits_for_it and not workload.has_stale_status and _is_left_in_stateful_set(workload, pod)
+    )
+
+
+def _as_final(step: Step) -> Step:
+    """Nothing restarts a single pod that has failed."""
+    if isinstance(step.to, Subject):
+        return step
+    return replace(step, to=step.to.with_reason(Reason.FAILED_JOB), true_at=math.inf)
 
 
 def _pods_named(cluster: Cluster, workload: Workload, pod_name: str) -> list[Pod]:
@@ -127,7 +148,7 @@ def _redirect_if_outdated(
     if workload.traits.numbers_pods or workload.updates_on_delete:
         state = f"still has the old template of its {workload.kind}"
         cause = outdated(cluster, pod, state, "template")
-        return [replace(step, to=cause) if step in curable else step for step in steps]
+        return [_to_old_pod(step, cause) if step in curable else step for step in steps]
     rollout = controller_steps(cluster, workload, pod_name)
     redirected = []
     for step in steps:
@@ -137,6 +158,12 @@ def _redirect_if_outdated(
         else:
             redirected.append(step)
     return redirected + rollout
+
+
+def _to_old_pod(step: Step, cause: Diagnosis) -> Step:
+    """A pod that is merely not ready may still become so, and then the rollout goes on."""
+    is_broken = isinstance(step.to, Diagnosis) and step.to.reason is not Reason.OTHER
+    return replace(step, to=cause.with_reason(Reason.OLD_POD) if is_broken else cause)
 
 
 def _new_pod_may_help(cluster: Cluster, workload: Workload, pod: Pod, step: Step) -> bool:
