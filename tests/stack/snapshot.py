@@ -203,13 +203,17 @@ class Replay:
     def now(self) -> float:
         return self.snapshot.now
 
+    @property
+    def reported_time(self) -> float:
+        return self.snapshot.now
+
     def send(self, request: Request) -> Reply:
         return self.snapshot.send(request)
 
     def log_in(self) -> None:
         pass
 
-    def forget_kinds(self) -> None:
+    def begin_round(self, _deadline: float) -> None:
         pass
 
     def watch(self, *_) -> tuple[()]:

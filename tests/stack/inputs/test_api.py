@@ -11,12 +11,12 @@ import pytest
 
 from service_precheck.cli import dispatch
 from service_precheck.core.errors import UsageError
-from service_precheck.kubernetes.kinds import built_in
 from service_precheck.stack.inputs.api import Api
 from service_precheck.stack.inputs.cluster import read_cluster
 from service_precheck.stack.inputs.requests import CustomKinds, Listing, Log
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.reading.requests import Requests
+from service_precheck.system import clock
 from tests.stack.snapshot import Replay, Snapshot
 
 TOKEN = "a+b/c=&d"
@@ -40,7 +40,8 @@ class FakeProxy:
         self.responses = responses or {}
         self.requests = []
 
-    def get(self, url, _timeout):
+    def get(self, url, timeout):
+        self.timeout = timeout
         path, _, query = url.partition("?")
         self.requests.append((path, dict(parse_qsl(query))))
         answer = self.responses[path].pop(0) if self.responses.get(path) else EMPTY
@@ -180,6 +181,43 @@ def test_a_busy_server(monkeypatch, refusals, has_failed):
     assert pauses == [2] * 10
 
 
+def test_a_busy_server_after_the_deadline():
+    """Otherwise, `rollout` would overrun its timeout by minutes."""
+    api = Api(FakeProxy({PODS: [Response({}, 429, Retry_After="5")]}))
+    api.begin_round(clock.monotonic())
+    assert api.send(Listing("pods", "shop")).status == 429
+
+
+def test_a_server_that_stalls():
+    """One request waits until the deadline. The others fail at once, until the next round."""
+    proxy = FakeProxy({PODS: [TimeoutError()]})
+    api = Api(proxy)
+    api.begin_round(clock.monotonic() + 40)
+    assert "has not answered" in api.send(Listing("pods,services", "shop")).error
+    assert len(proxy.requests) == 1
+    assert proxy.timeout <= 40
+    api.begin_round()
+    assert not api.send(Listing("pods", "shop")).error
+
+
+@pytest.mark.parametrize(
+    ("message", "count"), [("read: connection reset by peer", 3), ("getting credentials", 1)]
+)
+def test_a_request_that_is_cut(message, count):
+    """It gets two more tries. A failed login gets none."""
+    proxy = FakeProxy({PODS: [Response(message, 500, Content_Type="text/plain") for _ in range(9)]})
+    assert Api(proxy).send(Listing("pods", "shop")).error == message
+    assert len(proxy.requests) == count
+
+
+def test_a_proxy_that_has_died():
+    """The next round starts another one."""
+    api = Api(FakeProxy({PODS: [ConnectionRefusedError()] * 9}), (), FakeProxy)
+    assert api.send(Listing("pods", "shop")).error
+    api.begin_round()
+    assert not api.send(Listing("pods", "shop")).error
+
+
 def test_a_log():
     """The request names the container, its run and the first time."""
     proxy = FakeProxy({f"{PODS}/web/log": ["hello\n"]})
@@ -201,7 +239,7 @@ def test_a_watch():
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}}
     events = ({"type": kind, "object": pod} for kind in ("ADDED", "DELETED", "ERROR", "ADDED"))
     proxy = FakeProxy({PODS: ["\n".join(map(json.dumps, events))]})
-    assert [item.name for item in Api(proxy).watch(built_in("pods"), "shop")] == ["web", "web"]
+    assert [item.name for item in Api(proxy).watch("pods", "shop")] == ["web", "web"]
 
 
 def test_owned_pods_are_only_parts():

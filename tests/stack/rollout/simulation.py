@@ -52,7 +52,7 @@ def rollout(snapshot: Snapshot, *words: str, script: Script = lambda _: None) ->
     began = snapshot.now
 
     class Cluster(Replay):
-        def forget_kinds(self) -> None:
+        def begin_round(self, _deadline: float) -> None:
             script(snapshot.now - began)
 
     def sleep(seconds: float) -> None:

@@ -5,10 +5,12 @@ Lists arrive in pages, each with its own timeout. See "Retrieving large results 
 """
 
 import json
+import math
+import re
 import time
 from collections import deque
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from http import HTTPStatus
@@ -19,11 +21,11 @@ from urllib.parse import quote, urlencode
 import msgspec
 
 from service_precheck.core.errors import invalid
-from service_precheck.kubernetes.kinds import Kind
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.objects.base import Object
+from service_precheck.system import clock
 
 from .api_kinds import Kinds
 from .kubectl import Proxy, running_proxy
@@ -39,6 +41,11 @@ LOG_TIMEOUT_SECONDS = 5
 # A busy server asks its clients to come back. Like kubectl, we do so this often.
 MAX_RETRIES = 10
 MAX_RETRY_SECONDS = 10
+# Close to a deadline or after it, a request still gets this long.
+_MIN_TIMEOUT_SECONDS = 5
+# The proxy's words for a connection that a load balancer has cut. We repeat such a request twice.
+_CUT = re.compile(r"\bEOF\b|connection reset|GOAWAY|stream error")
+_MAX_CUTS = 2
 # The header `Date` has only whole seconds.
 _MIN_CLOCK_OFFSET = 2
 
@@ -49,20 +56,38 @@ class Api:
     options: those of kubectl that choose this cluster, such as `--context=staging`.
     namespace: the one that kubectl would use by default.
     count: the number of requests so far.
+    reported_time: the server's time in its last reply. Like those in objects, it is rounded down.
     """
 
-    def __init__(self, proxy: Proxy, options: Sequence[str] = ()) -> None:
+    def __init__(
+        self,
+        proxy: Proxy,
+        options: Sequence[str] = (),
+        new_proxy: Callable[[], Proxy] | None = None,
+    ) -> None:
         self.options = tuple(options)
         self.namespace = proxy.namespace
         self.count = 0
+        self.reported_time = 0.0
         self._proxy = proxy
+        self._new_proxy = new_proxy
+        self._has_lost_proxy = False
         self._lock = Lock()
         self._clock_offset = 0.0
-        self.forget_kinds()
+        self.begin_round()
 
-    def forget_kinds(self) -> None:
-        """Look up the custom kinds again, because somebody may have installed more."""
+    def begin_round(self, deadline: float = math.inf) -> None:
+        """Forget the custom kinds and the failures, before the cluster is read again.
+
+        No request waits much beyond the `deadline` of `clock.monotonic`. Raises UsageError.
+        """
         self._kinds = Kinds(self._get)
+        self._deadline = deadline
+        # After one request has used up its time, the others of this round fail at once.
+        self._stall: Reply | None = None
+        if self._has_lost_proxy and self._new_proxy:
+            self._proxy = self._new_proxy()
+            self._has_lost_proxy = False
 
     def now(self) -> float:
         """Return the server's time in seconds since 1970. A laptop's clock may differ."""
@@ -88,11 +113,14 @@ class Api:
             case CustomKinds():
                 return self._kinds.custom()
 
-    def watch(self, kind: Kind, namespace: str) -> Iterator[Object]:
+    def watch(self, word: str, namespace: str) -> Iterator[Object]:
         """Yield the objects of a kind, and then each that changes or is deleted.
 
         This ends after any failure, and when the server closes the watch.
         """
+        kind = self._kinds.find(word)
+        if isinstance(kind, Reply):
+            return
         # The bookmarks keep a load balancer from closing an idle connection.
         path = f"{kind.path(quote(namespace))}?watch=true&allowWatchBookmarks=true"
         with suppress(OSError, HTTPException, ValueError), self._open(path, None) as response:
@@ -131,26 +159,37 @@ class Api:
         if log.since:
             query["sinceTime"] = f"{datetime.fromtimestamp(log.since, UTC):%Y-%m-%dT%H:%M:%SZ}"
         path = f"/api/v1/namespaces/{log.namespace}/pods/{log.pod}/log"
-        return self._get(f"{quote(path)}?{urlencode(query)}", LOG_TIMEOUT_SECONDS)
+        return self._get(f"{quote(path)}?{urlencode(query)}", is_log=True)
 
-    def _get(self, path: str, timeout: float = TIMEOUT_SECONDS) -> Reply:
+    def _get(self, path: str, *, is_log: bool = False) -> Reply:
         retries = 0
-        while True:
+        while not self._stall:
+            left = self._deadline - clock.monotonic()
+            timeout = min(max(left, _MIN_TIMEOUT_SECONDS), TIMEOUT_SECONDS)
             try:
-                with self._open(path, timeout) as response:
+                with self._open(path, LOG_TIMEOUT_SECONDS if is_log else timeout) as response:
                     self._set_clock(response)
                     body = response.read().decode(errors="replace")
             except TimeoutError:
-                return Reply(error=f"the API server has not answered within {timeout} s")
-            except OSError, HTTPException:
+                if is_log:
+                    return Reply(error="the node has not sent the log")
+                self._stall = Reply(error=f"the API server has not answered within {timeout:.0f} s")
+                break
+            except (OSError, HTTPException) as error:
+                self._has_lost_proxy |= isinstance(
+                    error, ConnectionRefusedError | FileNotFoundError
+                )
                 return Reply(error="the connection through kubectl proxy has ended")
             if response.status == HTTPStatus.OK:
                 return Reply(body)
+            failure = Reply(error=_message(response, body), status=response.status)
             pause = response.getheader("Retry-After", "")
-            if not pause.isdecimal() or retries == MAX_RETRIES:
-                return Reply(error=_message(response, body), status=response.status)
+            if pause.isdecimal() and retries < MAX_RETRIES and left > 0:
+                time.sleep(min(int(pause), MAX_RETRY_SECONDS, left))
+            elif is_log or retries >= _MAX_CUTS or not _CUT.search(failure.error):
+                return failure
             retries += 1
-            time.sleep(min(int(pause), MAX_RETRY_SECONDS))
+        return self._stall
 
     @contextmanager
     def _open(self, path: str, timeout: float | None) -> Iterator[HTTPResponse]:
@@ -164,7 +203,8 @@ class Api:
         if response.status == HTTPStatus.OK:
             with suppress(ValueError):
                 date = parsedate_to_datetime(response.getheader("Date", ""))
-                offset = date.timestamp() - time.time()
+                self.reported_time = date.timestamp()
+                offset = self.reported_time - time.time()
                 self._clock_offset = offset if abs(offset) > _MIN_CLOCK_OFFSET else 0
 
 
@@ -173,8 +213,13 @@ def connected(context: str | None, kubeconfig: str | None) -> Iterator[Api]:
     """Yield the cluster that kubectl would use with these options. Raises UsageError."""
     chosen = {"context": context, "kubeconfig": kubeconfig}
     options = [f"--{name}={value}" for name, value in chosen.items() if value]
-    with running_proxy(options) as proxy:
-        api = Api(proxy, options)
+    with ExitStack() as proxies:
+
+        def new_proxy() -> Proxy:
+            proxies.close()
+            return proxies.enter_context(running_proxy(options))
+
+        api = Api(new_proxy(), options, new_proxy)
         api.log_in()
         yield api
 

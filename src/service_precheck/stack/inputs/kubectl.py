@@ -177,7 +177,7 @@ def _started(words: list[str], log: IO[str], *, is_interactive: bool) -> Iterato
         encoding="utf-8",
         errors="replace",
         process_group=None if is_interactive or sys.platform == "win32" else 0,
-        preexec_fn=_death_signal(),  # noqa: PLW1509 there are no threads yet
+        preexec_fn=_death_signal(),  # noqa: PLW1509 it only calls prctl
     )
 
     def kill() -> None:

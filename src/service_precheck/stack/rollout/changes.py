@@ -6,7 +6,6 @@ The watches only shorten the pauses between looks. If they fail, the looks go on
 import threading
 import time
 
-from service_precheck.kubernetes.kinds import built_in
 from service_precheck.stack.inputs.api import Api
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.pods import Pod
@@ -62,11 +61,9 @@ class Changes:
             self.is_any = True
 
     def _watch(self, word: str, namespace: str) -> None:
-        kind = built_in(word)
-        assert kind
         while True:
             retry = time.monotonic() + _RETRY_SECONDS
-            for item in self._api.watch(kind, namespace):
+            for item in self._api.watch(word, namespace):
                 if isinstance(item, Workload):
                     self._take(item)
             time.sleep(max(retry - time.monotonic(), 0))

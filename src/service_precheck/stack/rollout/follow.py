@@ -94,7 +94,7 @@ class Follower:
             due = math.inf
             try:
                 self._changes.clear()
-                self._api.forget_kinds()
+                self._api.begin_round(self._began + self._timeout)
                 look = self._looker.look()
             except UsageError as error:
                 # An API server that is away for a while is not a verdict on the release.
