@@ -203,8 +203,7 @@ class Replay:
     def now(self) -> float:
         return self.snapshot.now
 
-    @property
-    def reported_time(self) -> float:
+    def time_of_next_change(self) -> float:
         return self.snapshot.now
 
     def send(self, request: Request) -> Reply:
@@ -213,7 +212,7 @@ class Replay:
     def log_in(self) -> None:
         pass
 
-    def begin_round(self, _deadline: float) -> None:
+    def begin_round(self, _deadline: float = 0) -> None:
         pass
 
     def watch(self, *_) -> tuple[()]:

@@ -70,6 +70,14 @@ def print_error(text: str) -> None:
         _write(sys.stderr, text)
 
 
+def terminal_columns(descriptor: int) -> int:
+    """Return the width of the terminal behind a file descriptor, or 0 if there is none."""
+    try:
+        return os.get_terminal_size(descriptor).columns or HELP_COLUMNS
+    except OSError:
+        return 0
+
+
 def wrapped_for_terminal(text: str) -> str:
     """Break long lines if standard error is a terminal. A log keeps one line for each message."""
     if not os.isatty(STDERR):

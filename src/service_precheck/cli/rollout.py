@@ -3,7 +3,6 @@
 # The help and the completion need only the options, and must not wait for the model of a stack.
 # ruff: noqa: PLC0415
 
-import os
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import closing
@@ -11,99 +10,97 @@ from typing import TYPE_CHECKING, Any
 
 from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.kinds import built_in, is_namespace
-from service_precheck.report.output import STDERR
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import DURATION, FLAG, PATH, choice
 
-from .printing import print_error
 from .stack_options import CLUSTER_OPTIONS, LABELS, NAMESPACE
 from .syntax import Syntax
 
 if TYPE_CHECKING:
     from service_precheck.stack.inputs.api import Api
-    from service_precheck.stack.rollout.release import Name, Release
+    from service_precheck.stack.rollout.release import Release
+    from service_precheck.stack.rollout.sources.cluster import Name
 
 OPTIONS = (
     Option(
         "filename",
         PATH,
-        "follow the workloads in this file or folder, or - for standard input",
+        "follow the objects in this file or folder, or - for standard input",
         many=True,
     ),
     Option("selector", LABELS, "follow the workloads with these labels"),
     NAMESPACE,
     Option("all-namespaces", FLAG, "with --selector, look in all namespaces", False),
-    Option("timeout", DURATION, "give up after this long", 600.0),
+    Option("timeout", DURATION, "give up after this long (default: 10m after Helm has ended)"),
     Option("grace", DURATION, "the time in which a cause may go away", 60.0),
     Option("output", choice("text", "json"), "the format of the result", "text"),
     *CLUSTER_OPTIONS,
 )
 DESCRIPTION = """\
-Follow the Deployments, StatefulSets, DaemonSets and Jobs of a release until
-they are up. If a cause proves to last, stop early, and explain it. This command
-uses the kubectl on your PATH, and changes nothing.
+Follow the objects of a release until they are up. If a cause proves to last,
+stop early, and explain it. This command uses the kubectl on your PATH. It
+changes nothing, except through the Helm command after --.
 
+  precheck rollout -- helm upgrade --install shop ./chart --atomic
   kubectl apply -f app.yaml && precheck rollout -f app.yaml
-  helm upgrade shop ./chart && helm get manifest shop | precheck rollout -f -
 
 The exit status is 0 if the release is up. It is 1 after a lasting cause, an
-exceeded progressDeadlineSeconds or the timeout. It is 2 if the input is
-invalid, or if kubectl cannot read the workloads.
+exceeded progressDeadlineSeconds, the timeout or a failure of Helm. It is 2 if
+the input is invalid, if kubectl cannot read the workloads, or if somebody has
+replaced the release.
 """
-SYNTAX = Syntax("rollout", "[OPTIONS] (KIND/NAME... | -f PATH | -l LABELS)", DESCRIPTION, OPTIONS)
+USAGE = "[OPTIONS] (NAME... | -f PATH | -l LABELS | -- COMMAND)"
+SYNTAX = Syntax("rollout", USAGE, DESCRIPTION, OPTIONS, runs_command=True)
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Print the progress and the result, and return the exit status."""
     parsed = SYNTAX.read(arguments)
     from service_precheck.stack.inputs.api import connected
-    from service_precheck.stack.rollout import show
-    from service_precheck.stack.rollout.follow import Ending, Follower
+    from service_precheck.stack.rollout.release import Deployed
+
+    from .rollout_run import Run
 
     options, names = parsed.options, _names(parsed.operands)
-    if sum(map(bool, (names, options["filename"], options["selector"]))) != 1:
-        problem = "this needs names, -f or -l, and only one of them"
-        raise invalid(problem, "write deployment/shop, -f app.yaml or -l app=shop")
+    if sum(map(bool, (names, options["filename"], options["selector"], parsed.command))) != 1:
+        problem = "this needs names, -f, -l or a command, and only one of them"
+        advice = "write deployment/shop, -f app.yaml, -l app=shop or -- helm upgrade shop ./chart"
+        raise invalid(problem, advice)
     if options["all-namespaces"] and not options["selector"]:
         raise invalid("-A needs a selector", "write -l LABELS, or NAMESPACE/KIND/NAME")
 
-    is_terminal = os.isatty(STDERR) and environment.get("TERM") != "dumb"
-    with (
-        connected(options["context"], options["kubeconfig"]) as api,
-        closing(show.Lines(print_error, is_terminal=is_terminal)) as lines,
-    ):
-        release = _release(api, names, options)
-        lines.begin(release)
-        if not release.workloads:
-            remedy = "check the labels and the namespace"
-            if options["filename"]:
-                remedy = "check the path, or the command before the pipe"
-            raise invalid("there is no Deployment, StatefulSet, DaemonSet or Job to follow", remedy)
-        limits = {name: options[name] for name in ("timeout", "grace")}
-        result = Follower(api, release, lines, **limits, logs=not options["no-logs"]).follow()
-        lines.end(result)
-    form = show.as_json if options["output"] == "json" else show.text
-    print(*form(release, result), sep="\n")
-    return 0 if result.ending is Ending.UP else 1
+    with closing(Run(options, environment)) as current:
+        if parsed.command:
+            return current.with_helm(parsed.command)
+        with connected(options["context"], options["kubeconfig"]) as api:
+            return current.finish(current.follow(api, Deployed(_release(api, names, options))))
 
 
 def _release(api: Api, names: list[Name], options: Mapping[str, Any]) -> Release:
     from service_precheck.stack.inputs.manifests import read_objects
-    from service_precheck.stack.rollout import release
+    from service_precheck.stack.rollout.sources import cluster
+    from service_precheck.stack.rollout.sources.manifests import described_by
 
     namespace = options["namespace"] or api.namespace
     if names:
-        return release.named(api, names, namespace)
+        return cluster.named(api, names, namespace)
     if options["filename"]:
         manifests = read_objects(options["filename"], namespace, f"{SYNTAX.program} -f")
-        return release.applied(api, manifests)
+        if not manifests:
+            advice = "check the path, or the command before the pipe"
+            raise invalid("there are no Kubernetes objects in the input", advice)
+        return described_by(manifests, namespace)
     scope = "" if options["all-namespaces"] else namespace
-    return release.selected(api, options["selector"], scope)
+    release = cluster.selected(api, options["selector"], scope)
+    if not release.members:
+        problem = "there is no Deployment, StatefulSet, DaemonSet or Job to follow"
+        raise invalid(problem, "check the labels and the namespace")
+    return release
 
 
 def _names(operands: Sequence[tuple[str, str]]) -> list[Name]:
     """Read `[[NAMESPACE/]KIND/]NAME`, and kubectl's `KIND NAME...`. Raises UsageError."""
-    from service_precheck.stack.rollout.release import KINDS, Name
+    from service_precheck.stack.rollout.sources.cluster import KINDS, Name
 
     if len(operands) > 1 and operands[0][0] == "status":
         raise invalid("this command has no subcommands", "leave out the word status")
@@ -119,8 +116,8 @@ def _names(operands: Sequence[tuple[str, str]]) -> list[Name]:
         namespace, word, name = found.groups("")
         kind = built_in(word)
         if word and (kind is None or kind.name not in KINDS):
-            advice = "name a Deployment, a StatefulSet, a DaemonSet or a Job"
-            raise invalid("this command does not follow this kind", advice, place)
+            advice = "name a Deployment, a StatefulSet, a DaemonSet or a Job; other kinds need -f"
+            raise invalid("this command does not follow this kind by its name", advice, place)
         if namespace and not is_namespace(namespace):
             raise invalid("this is not a valid namespace", "write NAMESPACE/KIND/NAME", place)
         names.append(Name(name, kind.name if kind else "", namespace))

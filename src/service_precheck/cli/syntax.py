@@ -36,6 +36,7 @@ class Syntax(NamedTuple):
     usage: str
     description: str
     options: tuple[AnyOption, ...] = ()
+    runs_command: bool = False
 
     @property
     def program(self) -> str:
@@ -116,7 +117,7 @@ class Syntax(NamedTuple):
         parsed = read_arguments(arguments, self.program, self.options, shared)
         if parsed.wants_help:
             raise HelpRequested
-        if "--" in arguments:
+        if "--" in arguments and not self.runs_command:
             problem = "this subcommand cannot run a command"
             advice = "use precheck [TARGET...] -- COMMAND"
             parsed.errors.append(InvalidInput(problem, advice, given=Masked("--")))

@@ -4,14 +4,17 @@
 # ruff: noqa: PLC0415
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
 
 from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.kinds import built_in
+from service_precheck.report.output import STDOUT
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import FLAG, choice
 
 from . import garbage
+from .printing import terminal_columns
 from .stack_options import CLUSTER_OPTIONS, LABELS, NAMESPACE
 from .syntax import Syntax
 
@@ -44,7 +47,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     parsed = SYNTAX.read(arguments)
     from service_precheck.stack.inputs.api import connected
     from service_precheck.stack.why.answer import show
-    from service_precheck.stack.why.answer.answer import Conclusion
+    from service_precheck.stack.why.answer.answer import Answer, Conclusion
     from service_precheck.stack.why.reading.cluster import Cluster
     from service_precheck.stack.why.search.everywhere import why_everywhere
     from service_precheck.stack.why.search.search import why
@@ -61,7 +64,12 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
             answer = why_everywhere(api, logs=logs)
         else:
             answer = why(Cluster(api, options["namespace"] or "", logs=logs), question, selector)
-    forms = {"text": show.text, "json": show.as_json, "mermaid": show.mermaid}
+    text = partial(show.text, columns=terminal_columns(STDOUT))
+    forms: dict[str, Callable[[Answer], Iterable[str]]] = {
+        "text": text,
+        "json": show.as_json,
+        "mermaid": show.mermaid,
+    }
     print(*forms[options["output"]](answer), sep="\n")
     return {Conclusion.UP: 0, Conclusion.UNKNOWN: 2}.get(answer.verdict, 1)
 

@@ -56,6 +56,7 @@ _UNFINISHED = _words(
 )
 # These words object only in a state. A Deployment's condition Progressing stays True forever.
 _UNFINISHED_STATES = _words("down paused progress progressing")
+_PAUSES = _words("halted hibernated hibernation pause paused stopped suspend suspended")
 # A condition that ends with one of these words must be True.
 _RESULTS = _words("available complete completed done established healthy ready succeeded")
 _STEPS = _words(
@@ -104,10 +105,14 @@ class Weight(Enum):
 
 @dataclass(frozen=True)
 class Signal:
-    """A fact from a status, such as "phase is Failed". `fact` is safe to show."""
+    """A fact from a status, such as "phase is Failed". `fact` is safe to show.
+
+    condition: the type of the current condition that it comes from, or "".
+    """
 
     weight: Weight
     fact: str
+    condition: str = ""
 
     @property
     def is_against(self) -> bool:
@@ -127,12 +132,40 @@ def judge(kind: Kind, resource: Json) -> Verdict:
         return Verdict(Cause.NOT_READY, "has no status yet", hint, urgent=bool(hint))
     if defect := _defect(resource):
         return _undecided(f"has a malformed status: {defect}", resource)
+    return _verdict(_signals(kind, resource), resource)
+
+
+def objections(kind: Kind, resource: Json) -> list[Signal]:
+    """Return the parts of a status that are against an object. An absent status has none."""
+    if not resource.get("status") or _defect(resource) or judge(kind, resource).ready:
+        return []
+    malformed = {item.type for item in conditions(resource) if item.type and not item.status}
+    against = (signal for signal in _signals(kind, resource) if signal.is_against)
+    return [signal for signal in against if signal.condition not in malformed]
+
+
+def is_paused(resource: Json) -> bool:
+    """Return True if an object's spec, annotations or status show that somebody has stopped it."""
+    names = [name for name in _PAUSES if part(resource, "spec").get(name) is True]
+    annotations = part(resource, "metadata", "annotations").items()
+    names += (name.rpartition("/")[2] for name, value in annotations if value in ("true", "on"))
+    names += (text(resource, "status", name) for name in (*_MAIN_STATES, "printableStatus"))
+    for item in conditions(resource):
+        if item.is_true:
+            names.append(item.type)
+        elif _has_any(_words(item.type), _RESULTS + _COPIED):
+            names.append(item.reason)
+    return any(_has_any(_words(name), _PAUSES) and "not" not in _words(name) for name in names)
+
+
+def _signals(kind: Kind, resource: Json) -> list[Signal]:
+    readiness = readiness_of(kind)
     resource = resource | {"status": _with_omitted_zero(kind, part(resource, "status"))}
     signals = list(_general_signals(kind, resource, readiness.ignored if readiness else ()))
     if readiness:
         signals = [signal for signal in signals if signal.is_against]
         signals += _required_signals(readiness, resource)
-    return _verdict(signals, resource)
+    return signals
 
 
 def _verdict(signals: list[Signal], resource: Json) -> Verdict:
@@ -205,12 +238,16 @@ def _condition_signals(kind: Kind, condition: ReportedCondition) -> Iterator[Sig
     fact = _condition_fact(condition)
     is_result = last in _RESULTS or (last in _COPIED and subject)
     if words == ["stalled"] and condition.is_true:
-        yield Signal(Weight.STALLED, fact)
+        yield Signal(Weight.STALLED, fact, _current_type(condition))
     elif _shows_problem(condition, words):
-        yield Signal(Weight.OBJECTION, fact)
+        yield Signal(Weight.OBJECTION, fact, _current_type(condition))
     elif condition.is_true and is_result and _is_about_whole(kind, subject):
         weight = Weight.SUPPORT if subject else Weight.PROOF
         yield Signal(Weight.OBJECTION if condition.is_outdated else weight, fact)
+
+
+def _current_type(condition: ReportedCondition) -> str:
+    return "" if condition.is_outdated else condition.type
 
 
 def _shows_problem(condition: ReportedCondition, words: list[str]) -> bool:
@@ -283,7 +320,8 @@ def _required_signals(readiness: Readiness, resource: Json) -> Iterator[Signal]:
     by_type = {condition.type: condition for condition in conditions(resource)}
     for name in readiness.conditions:
         if condition := by_type.get(name):
-            yield _requirement(_condition_fact(condition), is_met=name in _met([condition]))
+            weight = Weight.PROOF if _met([condition]) else Weight.OBJECTION
+            yield Signal(weight, _condition_fact(condition), _current_type(condition))
         else:
             yield Signal(Weight.OBJECTION, f"it has no condition {name} yet")
     for path, allowed in readiness.fields.items():

@@ -1,6 +1,9 @@
 """Run `precheck rollout` on a snapshot, with a simulated clock."""
 
+import io
 import json
+import os
+import re
 from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import dataclass
@@ -9,15 +12,17 @@ from pathlib import Path
 import jsonschema
 import pytest
 
+from harness.cluster.asking import SWAPS
 from harness.process import call
 from service_precheck.stack.inputs import api
 from service_precheck.stack.rollout.changes import Changes
-from service_precheck.stack.rollout.release import KINDS
+from service_precheck.stack.rollout.sources.cluster import KINDS
 from service_precheck.system import clock
-from tests.stack.snapshot import Json, Replay, Snapshot
+from tests.stack.snapshot import STACKS, Json, Replay, Snapshot
 from tests.stack.why.situations import ago
 
 SCHEMA = json.loads((Path(__file__).parents[3] / "docs/schemas/rollout-v1.json").read_text())
+GUIDE = Path(__file__).parents[3] / "docs/guides/rollout.md"
 # It gets the seconds since the start before each look, and may change the snapshot.
 Script = Callable[[float], object]
 
@@ -46,29 +51,65 @@ class Run:
     def kinds(self) -> list[str]:
         return sorted(cause["kind"] for cause in self.document["why"]["causes"])
 
+    @property
+    def states(self) -> dict[str, str]:
+        return {item["name"].partition("/")[2]: item["state"] for item in self.document["objects"]}
 
-def rollout(snapshot: Snapshot, *words: str, script: Script = lambda _: None) -> Run:
-    """Run the command. Without words that choose workloads, it follows all of them."""
+    @property
+    def notes(self) -> str:
+        return "\n".join(self.document["notes"])
+
+
+def rollout(
+    snapshot: Snapshot,
+    *words: str,
+    script: Script = lambda _: None,
+    manifests: list[Json] | str | None = None,
+    env: dict[str, str] | None = None,
+) -> Run:
+    """Run the command. Without words or manifests that choose workloads, it follows all."""
     began = snapshot.now
 
     class Cluster(Replay):
-        def begin_round(self, _deadline: float) -> None:
+        def begin_round(self, _deadline: float = 0) -> None:
             script(snapshot.now - began)
 
     def sleep(seconds: float) -> None:
         snapshot.now += max(seconds, 0.001)
 
-    if all(word.startswith("--") for word in words):
-        words = (*names_in(snapshot), *words)
     with pytest.MonkeyPatch.context() as patch:
+        if manifests is not None:
+            is_text = isinstance(manifests, str)
+            text = manifests if is_text else "\n---\n".join(map(json.dumps, manifests))
+            patch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(text.encode())))
+            words = ("-f", "-", *words)
+        elif "--" not in words and all(word.startswith("--") for word in words):
+            words = (*names_in(snapshot), *words)
         patch.setattr(api, "running_proxy", lambda _: nullcontext())
         patch.setattr(api, "Api", lambda *_: Cluster(snapshot))
-        patch.setattr(Changes, "start", lambda *_: None)
+        patch.setattr(Changes, "watch", lambda *_: None)
         patch.setattr(clock, "monotonic", lambda: snapshot.now)
         patch.setattr(clock, "sleep", sleep)
         patch.setattr("time.process_time", lambda: 0)
-        done = call("rollout", "--output=json", *words)
+        done = call("rollout", "--output=json", *words, env=env)
     return Run(done.status, done.stdout, done.stderr)
+
+
+def check_example(mark: str, arguments: str, output: str) -> None:
+    """Assert that the guide has this output. With `PRECHECK_SNAPSHOTS=write`, renew it."""
+    start = f"<!-- rollout:{mark} -->\n```console\n"
+    example = f"{start}$ precheck rollout {arguments}\n{output}```"
+    if os.environ.get("PRECHECK_SNAPSHOTS") == "write":
+        GUIDE.write_text(re.sub(f"(?s){start}.*?```", lambda _: example, GUIDE.read_text()))
+    assert example in GUIDE.read_text()
+
+
+def manifests_of(stack: str) -> str:
+    """Return the manifests of a stack, with the images that its snapshot has."""
+    text = (STACKS / stack / "manifests.yaml").read_text()
+    for written, instead in SWAPS.items():
+        text = text.replace(written, instead)
+    return text
 
 
 def names_in(snapshot: Snapshot) -> list[str]:
@@ -95,6 +136,15 @@ def retrying(snapshot: Snapshot) -> Script:
                     status["state"]["running"]["startedAt"] = now
 
     return script
+
+
+def with_pull_error(message: str) -> Snapshot:
+    """Return a stack in which the image of `pricing` fails with this message."""
+    snapshot = Snapshot.of("image-cannot-be-pulled")
+    for item in snapshot.objects:
+        if item["kind"] == "Event" and item["message"].startswith("Failed to pull"):
+            item["message"] = re.sub(r'(?s)": .*', f'": {message}', item["message"])
+    return snapshot
 
 
 def with_retries_left(log: str) -> Snapshot:

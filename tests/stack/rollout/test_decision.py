@@ -92,6 +92,11 @@ def test_twice_in_a_row():
     assert stops_after(lambda t: {"suspects": suspect(Outlook.HOPELESS) if t % 2 else {}}) is None
 
 
+def test_never_during_an_attempt_of_a_hook():
+    """The stop comes as soon as the attempt has ended."""
+    assert stops_after(lambda t: {"suspects": suspect(), "is_hook_running": t < 100}) == 100
+
+
 def test_stale_evidence_restarts_the_clocks():
     """The earlier causes may have been those of the last release."""
     assert stops_after(lambda t: {"suspects": suspect(), "is_stale": t == 50}) == 111

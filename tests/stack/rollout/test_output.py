@@ -2,24 +2,21 @@
 
 import os
 import re
-from pathlib import Path
+import shlex
 
 import pytest
 
-from service_precheck.stack.rollout.release import Release
-from service_precheck.stack.rollout.show import Lines
-from tests.stack.rollout.simulation import rollout
-from tests.stack.snapshot import STACKS, Snapshot
+from service_precheck.stack.why.answer.show import next_step
+from tests.stack.rollout.simulation import check_example, manifests_of, rollout
+from tests.stack.snapshot import Snapshot
 from tests.stack.why.situations import with_log
-
-GUIDE = Path(__file__).parents[3] / "docs/guides/rollout.md"
 
 
 def test_a_line_each_minute():
     """Otherwise, a CI system may take the job for dead. Growing durations are not changes."""
     run = rollout(Snapshot.of("job-still-running"), "--timeout=150s")
     times = [line.split()[0] for line in run.log.strip().splitlines()]
-    assert times == ["0:00", "0:00", "1:00", "2:00", "2:30"]
+    assert times == ["0:00", "0:00", "0:00", "1:00", "2:00", "2:30"]
 
 
 def test_the_answer_is_that_of_why():
@@ -37,23 +34,57 @@ def test_a_log_cannot_command_the_ci_system():
     assert not re.search(r"(?m)^\s*::|[\r\x1b]", run.stdout + run.log)
 
 
-@pytest.mark.parametrize("is_terminal", [True, False])
-def test_the_live_line(is_terminal):
-    """Only a terminal gets it, and it leaves nothing behind."""
-    written = []
-    lines = Lines(written.append, is_terminal=is_terminal)
-    lines.begin(Release())
-    for elapsed in (1, 1.5, 2):
-        lines.tick(elapsed)
-    lines.close()
-    assert [text.strip() for text in written] == ["0:01", "0:02", ""] * is_terminal
+@pytest.mark.parametrize(
+    ("stack", "lines"),
+    [
+        ("secret-missing", [" 0:20  stops in 40 s: there is no secret api-database [missing]"]),
+        ("crash-with-last-words", [" 1:10  stops at the next failure: search keeps crashing"]),
+        ("readiness-gets-404", [" 0:30  times out in 60 s: the readiness probe of api fails"]),
+    ],
+)
+def test_the_live_line(monkeypatch, stack, lines):
+    """It shows the cause and the end, fits the terminal, and leaves nothing behind."""
+    monkeypatch.setattr(os, "get_terminal_size", lambda _: os.terminal_size((80, 24)))
+    log = rollout(Snapshot.of(stack), "--timeout=90s").log
+    assert all(f"\r{line}" in log for line in lines)
+    assert max(map(len, re.split("[\r\n]", log))) <= 80
+    assert not log.rpartition("\r")[2].strip().startswith(("stops", "times"))
+
+
+def test_a_long_command_in_a_terminal():
+    """It breaks only between words, and a shell still understands the lines."""
+    command = (
+        "kubectl logs kratos-automigrate-7d4b9c8f6d-x1x2x -c kratos-automigrate -n a-long-name"
+    )
+    lines = next_step(command, "then fix the cause, and " * 4, 80)
+    assert max(map(len, lines)) <= 80
+    pasted = "\n".join(lines).removeprefix("Next:").replace("\\\n", "")
+    assert shlex.split(pasted, comments=True) == command.split()
+
+
+def test_the_secrets_of_the_manifests():
+    """A log may repeat a value that only the release's Secret shows to be secret."""
+    snapshot = with_log(Snapshot.of("crash-with-last-words"), "search", "bad input: Tr0ub4dor-x9")
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}}
+    secret["stringData"] = {"url": "redis://app:Tr0ub4dor-x9@cache"}
+    manifests = [secret, snapshot.manifest("Deployment", "search")]
+    run = rollout(snapshot, "--timeout=1s", manifests=manifests)
+    assert "bad input: ***" in run.stdout
+    assert not any("get secret" in request for request in snapshot.requests)
+
+
+@pytest.mark.parametrize(("stack", "count"), [("all-is-up", 0), ("command-not-found", 1)])
+def test_in_github_actions(tmp_path, capfd, stack, count):
+    """A failure gets one annotation, and the whole answer goes into the summary."""
+    summary = tmp_path / "summary.md"
+    summary.touch()
+    rollout(Snapshot.of(stack), env={"GITHUB_ACTIONS": "true", "GITHUB_STEP_SUMMARY": str(summary)})
+    assert len(re.findall(r"(?m)^::error title=.*::.*cannot run", capfd.readouterr().err)) == count
+    assert summary.read_text().count("\n    Next: kubectl") == count
 
 
 def test_the_example_in_the_guide():
-    """It is a real run. With `PRECHECK_SNAPSHOTS=write`, this renews it."""
-    manifests = str(STACKS / "secret-missing")
-    run = rollout(Snapshot.of("secret-missing"), "-f", manifests, "--output=text")
-    example = f"```console\n$ precheck rollout -f app.yaml\n{run.log}{run.stdout}```"
-    if os.environ.get("PRECHECK_SNAPSHOTS") == "write":
-        GUIDE.write_text(re.sub(r"(?s)```console.*?```", lambda _: example, GUIDE.read_text()))
-    assert example in GUIDE.read_text()
+    """It is a real run."""
+    manifests = manifests_of("secret-missing")
+    run = rollout(Snapshot.of("secret-missing"), "--output=text", manifests=manifests)
+    check_example("secret-missing", "-f app.yaml", run.log + run.stdout)

@@ -1,13 +1,12 @@
 """Names, manifests and labels choose the workloads of a release."""
 
-import io
-import json
+import copy
 
 import pytest
 
-from harness.builders import service, workload
-from tests.stack.rollout.simulation import rollout
-from tests.stack.snapshot import STACKS, Snapshot
+from harness.builders import workload
+from tests.stack.rollout.simulation import manifests_of, rollout
+from tests.stack.snapshot import Snapshot
 from tests.stack.why.situations import ago, condition
 
 
@@ -15,12 +14,6 @@ def job_event(snapshot, reason, age=1):
     about = {"kind": "Job", "name": "migrate", "namespace": "shop"}
     event = {"apiVersion": "v1", "kind": "Event", "metadata": {"name": reason, "namespace": "shop"}}
     return event | {"involvedObject": about, "reason": reason, "lastTimestamp": ago(snapshot, age)}
-
-
-def from_stdin(monkeypatch, *manifests):
-    text = "\n---\n".join(map(json.dumps, manifests))
-    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(text.encode())))
-    return "-f", "-"
 
 
 @pytest.mark.parametrize(
@@ -41,36 +34,38 @@ def test_spellings(words):
 
 def test_manifests():
     """The command follows the workloads of a file, whatever else it contains."""
-    run = rollout(Snapshot.of("migration-failed"), "-f", str(STACKS / "migration-failed"))
+    run = rollout(Snapshot.of("migration-failed"), manifests=manifests_of("migration-failed"))
     assert {"shop/job/migrate", "shop/deployment/shop"} <= set(run.document["workloads"])
     assert run.kinds == ["job"]
 
 
-def test_several_namespaces(monkeypatch):
+def test_several_namespaces():
     """Each object is in its own namespace, or else in the default one."""
     snapshot = Snapshot.of("cause-in-another-namespace")
-    database = workload("db")
-    database["metadata"]["namespace"] = "elsewhere"
-    database["kind"] = next(
-        item["kind"]
-        for item in snapshot.objects
-        if item["metadata"]["name"] == "db" and "template" in item["spec"]
+    manifests = copy.deepcopy(
+        [item for item in snapshot.objects if "template" in item.get("spec", ())]
     )
-    run = rollout(snapshot, *from_stdin(monkeypatch, workload("shop"), database))
+    (shop,) = (item for item in manifests if item["metadata"]["name"] == "shop")
+    del shop["metadata"]["namespace"]
+    run = rollout(snapshot, manifests=manifests)
     assert len(run.document["why"]["not_up"]) == 2
     assert "in the namespace elsewhere" in run.log
 
 
-def test_what_manifests_leave_out(monkeypatch):
+def test_what_manifests_leave_out():
     """The log names each workload that the command does not follow, with the reason."""
     hook = workload("hook", kind="Job") | {"apiVersion": "batch/v1"}
     hook["metadata"]["annotations"] = {"helm.sh/hook": "pre-install"}
-    other = workload("canary", kind="Rollout") | {"apiVersion": "argoproj.io/v1alpha1"}
-    words = from_stdin(monkeypatch, workload("orders"), hook, other)
-    run = rollout(Snapshot.of("all-is-up"), *words)
+    snapshot = Snapshot.of("all-is-up")
+    manifests = [
+        snapshot.manifest("Deployment", "orders"),
+        hook,
+        workload("set", kind="ReplicaSet"),
+    ]
+    run = rollout(snapshot, manifests=manifests)
     assert run.status == 0
-    assert run.document["ignored"] == ["shop/job/hook", "shop/rollout/canary"]
-    assert "ignoring rollout/canary, because" in run.log
+    assert run.document["ignored"] == ["shop/job/hook", "shop/replicaset/set"]
+    assert "ignoring replicaset/set, because" in run.log
 
 
 @pytest.mark.parametrize(
@@ -124,7 +119,7 @@ def test_a_workload_that_somebody_deletes():
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        ("-n shop", "write deployment/shop, -f app.yaml or -l app=shop"),
+        ("-n shop", "write deployment/shop, -f app.yaml, -l app=shop or -- helm"),
         ("orders -l app=shop", "only one of them"),
         ("orders -A", "-A needs a selector"),
         (
@@ -149,9 +144,34 @@ def test_errors(words, message):
     assert "hunter2" not in run.log
 
 
-@pytest.mark.parametrize("manifests", [(), (service("orders"),)])
-def test_a_pipe_without_workloads(monkeypatch, manifests):
+def test_an_empty_pipe():
     """The command before it has probably failed, so this is not a success."""
-    run = rollout(Snapshot.of("all-is-up"), *from_stdin(monkeypatch, *manifests))
+    run = rollout(Snapshot.of("all-is-up"), manifests=[])
     assert run.status == 2
     assert "the command before the pipe" in run.log
+
+
+def test_a_deleted_job_without_its_events():
+    """Nobody knows how it has ended, so no script may roll back."""
+    snapshot = Snapshot.of("job-still-running")
+    snapshot.forbidden = {"events"}
+    job = snapshot.manifest("Job", "migrate")
+    run = rollout(snapshot, "job/migrate", script=lambda _: job["metadata"].update(name="other"))
+    assert (run.status, run.result) == (2, "unknown")
+
+
+@pytest.mark.parametrize(
+    ("in_manifest", "labels", "result"),
+    [
+        (True, {}, "up"),
+        (False, {}, "timeout"),
+        (True, {"kueue.x-k8s.io/queue-name": "a"}, "timeout"),
+    ],
+)
+def test_a_suspended_job(in_manifest, labels, result):
+    """It counts if a queue has suspended it until its turn."""
+    snapshot = Snapshot.of("job-suspended")
+    (job,) = (copy.deepcopy(item) for item in snapshot.objects if item["kind"] == "Job")
+    job["spec"]["suspend"] = in_manifest
+    job["metadata"]["labels"] = labels
+    assert rollout(snapshot, "--timeout=5s", manifests=[job]).result == result

@@ -12,6 +12,7 @@ from tests.stack.rollout.simulation import (
     retrying,
     rollout,
     statuses,
+    with_pull_error,
     with_retries_left,
 )
 from tests.stack.snapshot import Snapshot
@@ -26,14 +27,6 @@ ENDS = {
     "timeout": ("timeout", 150, 151),
 }
 TIMEOUT = "--timeout=150s"
-
-
-def with_pull_error(message):
-    snapshot = Snapshot.of("image-cannot-be-pulled")
-    for item in snapshot.objects:
-        if item["kind"] == "Event" and item["message"].startswith("Failed to pull"):
-            item["message"] = re.sub(r'(?s)": .*', f'": {message}', item["message"])
-    return snapshot
 
 
 def add_slow_workload(snapshot):
@@ -381,6 +374,34 @@ def test_how_long_a_container_must_run(has_probe, last_run, seconds):
     run = rollout(snapshot, "orders")
     assert run.result == "up"
     assert run.seconds == pytest.approx(seconds, abs=1)
+
+
+@pytest.mark.parametrize(("has_probe", "seconds"), [(True, 0), (False, 15)])
+def test_a_node_whose_clock_is_ahead(has_probe, seconds):
+    """A container has run at least since the first look that showed it."""
+    snapshot = Snapshot.of("all-is-up")
+    pod = snapshot.manifest("Pod", "orders")
+    if has_probe:
+        pod["spec"]["containers"][0]["readinessProbe"] = {"tcpSocket": {"port": 80}}
+    statuses(pod)[-1]["state"]["running"]["startedAt"] = ago(snapshot, -180)
+    assert rollout(snapshot, "orders").seconds == pytest.approx(seconds, abs=1)
+
+
+@pytest.mark.parametrize(("desired", "result"), [(1, "up"), (2, "timeout")])
+def test_a_daemon_set_with_a_pod_on_a_lost_node(desired, result):
+    """Its controller no longer counts that node, but leaves the pod."""
+    snapshot = Snapshot.of("all-is-up")
+    workload, pod = snapshot.manifest("Deployment", "orders"), snapshot.manifest("Pod", "orders")
+    counts = ("desiredNumberScheduled", "updatedNumberScheduled", "numberAvailable")
+    workload.update(
+        kind="DaemonSet", status=dict.fromkeys(counts, desired) | {"observedGeneration": 1}
+    )
+    pod["metadata"]["ownerReferences"][0] |= {"kind": "DaemonSet", "name": "orders"}
+    lost = copy.deepcopy(pod)
+    lost["metadata"]["name"] += "x"
+    condition(lost, "Ready")["status"] = "False"
+    snapshot.objects.append(lost)
+    assert rollout(snapshot, "orders", TIMEOUT).result == result
 
 
 @pytest.mark.parametrize(("outage_ends", "status"), [(100, 1), (1000, 2)])

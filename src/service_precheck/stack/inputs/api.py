@@ -56,7 +56,6 @@ class Api:
     options: those of kubectl that choose this cluster, such as `--context=staging`.
     namespace: the one that kubectl would use by default.
     count: the number of requests so far.
-    reported_time: the server's time in its last reply. Like those in objects, it is rounded down.
     """
 
     def __init__(
@@ -68,7 +67,7 @@ class Api:
         self.options = tuple(options)
         self.namespace = proxy.namespace
         self.count = 0
-        self.reported_time = 0.0
+        self._reported_time = 0.0
         self._proxy = proxy
         self._new_proxy = new_proxy
         self._has_lost_proxy = False
@@ -92,6 +91,11 @@ class Api:
     def now(self) -> float:
         """Return the server's time in seconds since 1970. A laptop's clock may differ."""
         return time.time() + self._clock_offset
+
+    def time_of_next_change(self) -> float:
+        """Return the earliest time that a change from now on can have. Times have no fractions."""
+        self._get("/version")
+        return self._reported_time or math.floor(self.now())
 
     def log_in(self) -> None:
         """Make one request alone, or each would repeat a failed login. Raises UsageError."""
@@ -203,8 +207,8 @@ class Api:
         if response.status == HTTPStatus.OK:
             with suppress(ValueError):
                 date = parsedate_to_datetime(response.getheader("Date", ""))
-                self.reported_time = date.timestamp()
-                offset = self.reported_time - time.time()
+                self._reported_time = date.timestamp()
+                offset = self._reported_time - time.time()
                 self._clock_offset = offset if abs(offset) > _MIN_CLOCK_OFFSET else 0
 
 

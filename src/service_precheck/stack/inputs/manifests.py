@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from service_precheck.core.errors import invalid
+from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.containers.resolved import MAX_VARIABLE_LENGTH
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.cloudnative_pg import with_expected
@@ -12,6 +13,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.producer import unread_gitops_objects
 
+from .documents import load
 from .environments import Environment, environments
 from .files import STDIN, ManifestFiles, name_of
 from .helm import Chart
@@ -67,6 +69,12 @@ def read_objects(paths: Sequence[str], namespace: str, program: str) -> list[Obj
     for place in sorted(item.place for item in files.skipped if item.kind is SkipReason.TEMPLATE):
         raise invalid("this is a template", f"pipe the rendered YAML to {program} -", place)
     return [parse_object(item) for documents in files.documents.values() for item in documents]
+
+
+def objects_in(text: str, namespace: str) -> list[Object]:
+    """Return the objects in a program's output. Raises InvalidText."""
+    documents = (Document(manifest, namespace) for manifest, _ in load(text))
+    return [parse_object(document) for document in documents if document.kind]
 
 
 def _stack(environment: Environment, files: ManifestFiles) -> Stack:

@@ -1,15 +1,19 @@
 """Follow a release until it is up, or until a cause has proved that it lasts.
 
+    sources  ->  release  ->  look  ->  evidence  ->  decision
+
 | module | what it knows |
 |---|---|
+| `output/` | how to show the progress and the result |
 | `follow` | when to look at the cluster, and how the wait ends |
 | `decision` | which causes have lasted long enough |
 | `evidence` | which causes count |
-| `look` | which workloads are down right now, and why |
-| `readiness` | when a workload counts as up |
-| `changes` | what has changed since the last look |
-| `release` | which workloads belong to the release |
-| `show` | how to show the progress and the result |
+| `look` | which objects are down right now, and why |
+| `versions` | whether the cluster has the release's version of an object |
+| `states/` | when an object of each kind counts as up |
+| `changes`, `keeper` | what has changed since the last look, and what has been deleted |
+| `sources/` | how names, labels, files and Helm describe a release |
+| `release` | the objects of a release, and the stage of its deployer |
 
 `why` supplies the causes, each with its `Outlook`.
 """

@@ -8,62 +8,67 @@ import time
 
 from service_precheck.stack.inputs.api import Api
 from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 
+from .keeper import Keeper
 from .release import Release
+from .states.finding import listing_for
 
 # A watch starts at most this often.
 _RETRY_SECONDS = 60
 
 
 class Changes:
-    """The news about the workloads of a release and their pods.
+    """The news about the objects of a release and their pods.
 
     is_any: True after each change.
     is_urgent: True once the last workload reports that it is ready.
-    last_seen: the last version of each workload, even if it has been deleted since.
     """
 
-    def __init__(self, api: Api, release: Release) -> None:
+    def __init__(self, api: Api, keeper: Keeper) -> None:
         self.is_any = False
         self.is_urgent = False
-        self.last_seen: dict[Reference, Workload] = {}
         self._api = api
-        self._release = release
-        self._workloads = frozenset(release.workloads)
+        self._keeper = keeper
+        self._members: frozenset[Reference] = frozenset()
+        self._watched: set[tuple[str, str]] = set()
+        self._is_ready: dict[Reference, bool] = {}
         self._lock = threading.Lock()
 
-    def start(self, known: list[Workload]) -> None:
-        """Start the watches after a first look. They end with the process."""
-        self.last_seen.update((item.reference, item) for item in known)
-        watched = {(item.kind, item.namespace) for item in self._workloads}
-        watched |= {("pod", namespace) for namespace in self._release.namespaces}
-        for arguments in watched:
+    def watch(self, release: Release) -> None:
+        """Start the watches that a release still lacks. They end with the process."""
+        self._members = frozenset(member.reference for member in release.members)
+        # ConfigMaps are large, and have no status.
+        listings = (listing_for(item) for item in self._members if item.kind != "configmap")
+        wanted = {(listing.kinds, listing.namespace) for listing in listings}
+        wanted |= {("pods", workload.namespace) for workload in release.workloads}
+        for arguments in wanted - self._watched:
             threading.Thread(target=self._watch, args=arguments, daemon=True).start()
+        self._watched |= wanted
 
     def clear(self) -> None:
         """Forget that something has changed, before a look."""
         self.is_any = self.is_urgent = False
 
-    def _take(self, item: Workload) -> None:
-        """Note a new version of a workload or a pod."""
-        if isinstance(item, Pod):
-            if item.owner in self._workloads:
-                self.is_any = True
-        elif item.reference in self._workloads:
+    def _take(self, item: Object) -> None:
+        """Note a new version of an object."""
+        is_member = item.reference in self._members
+        if not is_member and not (isinstance(item, Pod) and item.owner in self._members):
+            return
+        if isinstance(item, Workload):
+            self._keeper.take(item)
+        if isinstance(item, Workload) and is_member:
             with self._lock:
-                before = self.last_seen.get(item.reference)
-                self.last_seen[item.reference] = item
-                has_become_ready = item.verdict.ready and not (before and before.verdict.ready)
-                if has_become_ready and all(o.verdict.ready for o in self.last_seen.values()):
-                    self.is_urgent = True
-            self.is_any = True
+                was_ready = self._is_ready.get(item.reference)
+                self._is_ready[item.reference] = item.verdict.ready
+                self.is_urgent |= not was_ready and all(self._is_ready.values())
+        self.is_any = True
 
     def _watch(self, word: str, namespace: str) -> None:
         while True:
             retry = time.monotonic() + _RETRY_SECONDS
             for item in self._api.watch(word, namespace):
-                if isinstance(item, Workload):
-                    self._take(item)
+                self._take(item if item.namespace else item.with_default_namespace(namespace))
             time.sleep(max(retry - time.monotonic(), 0))

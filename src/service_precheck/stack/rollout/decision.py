@@ -47,6 +47,8 @@ class Evidence:
     has_starting_sibling: True if one pod is starting while a suspect keeps another pod of the same
         workload down, perhaps for lack of the first.
     is_stale: True if the pods and the causes may still be those of the last release.
+    is_hook_running: True during an attempt of a hook. If that succeeded during a rollback, Helm
+        would apply the new version all the same.
     """
 
     now: float
@@ -55,6 +57,7 @@ class Evidence:
     pods_up: Mapping[Reference, int] = field(default_factory=dict)
     has_starting_sibling: bool = False
     is_stale: bool = False
+    is_hook_running: bool = False
 
 
 @dataclass(frozen=True)
@@ -84,10 +87,16 @@ class Memory:
 
 @dataclass(frozen=True)
 class Decision:
-    """Whether a cause lasts. If not, `next_look` is the first time that may change this."""
+    """Whether a cause lasts. The times may be infinite.
+
+    next_look: the first time that may change this.
+    stops_at: the time from which a cause lasts unless something changes. If it has passed, only a
+        further failure is missing.
+    """
 
     is_lasting: bool = False
     next_look: float = math.inf
+    stops_at: float = math.inf
 
 
 def decide(memory: Memory, evidence: Evidence, grace: float) -> tuple[Memory, Decision]:
@@ -141,20 +150,24 @@ def _has_progressed(memory: Memory, evidence: Evidence) -> bool:
 
 
 def _decision(memory: Memory, evidence: Evidence, grace: float) -> Decision:
-    lasting = set()
-    next_look = math.inf
+    independent, others, lasting = {}, {}, set()
     for key, suspect in evidence.suspects.items():
         end = _end_of_grace(memory, memory.clocks[key].since, suspect.outlook, grace)
-        is_independent = suspect.outlook in _INDEPENDENT
-        if evidence.now < end:
-            # While something is starting, the other ends move with each look.
-            if is_independent or not evidence.starting:
-                next_look = min(next_look, end)
-        elif suspect.outlook is Outlook.HOPELESS or suspect.true_at >= end:
-            if is_independent:
-                return Decision(is_lasting=True)
+        if suspect.outlook in _INDEPENDENT:
+            independent[key] = end
+        elif not evidence.starting:
+            # While something is starting, this end would move with each look.
+            others[key] = end
+        if evidence.now >= end and (suspect.outlook is Outlook.HOPELESS or suspect.true_at >= end):
             lasting.add(key)
-    return Decision(bool(lasting) and lasting == memory.clocks.keys(), next_look)
+    have_all_lasted = bool(lasting) and lasting == memory.clocks.keys()
+    is_lasting = have_all_lasted or not lasting.isdisjoint(independent)
+    ends = (*independent.values(), *others.values())
+    return Decision(
+        is_lasting and not evidence.is_hook_running,
+        next_look=min((end for end in ends if end > evidence.now), default=math.inf),
+        stops_at=min((*independent.values(), max(others.values(), default=math.inf))),
+    )
 
 
 def _end_of_grace(memory: Memory, since: float, outlook: Outlook, grace: float) -> float:

@@ -7,14 +7,19 @@ open. Any other object that is down counts as *starting*.
 import math
 from collections.abc import Hashable
 
+from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Outlook
 from service_precheck.stack.why.answer.steps import Diagnosis, Subject
+from service_precheck.stack.why.pods.explainer import MOMENT
+from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.containers import containers_of
 
 from .decision import Evidence, Suspect
 from .look import Look
-from .readiness import progress_of
+from .release import Stage
+from .states.status import State
 
 
 def evidence_in(look: Look) -> Evidence:
@@ -33,10 +38,29 @@ def evidence_in(look: Look) -> Evidence:
         look.cluster.now,
         suspects,
         starting=frozenset(waiting - held),
-        pods_up={item.reference: progress_of(look.cluster, item) for item in look.present},
+        pods_up=look.pods_up,
         has_starting_sibling=has_starting_sibling,
-        is_stale=any(workload.has_stale_status for workload in look.present),
+        is_stale=_is_stale(look),
+        is_hook_running=any(is_running(look.cluster, hook) for hook in look.hooks),
     )
+
+
+def is_running(cluster: Cluster, hook: Workload) -> bool:
+    """Return True if an attempt of a hook runs, or is about to."""
+    for pod in cluster.stack.pods_of(hook):
+        own = [item for item in containers_of(pod) if item.where is not Where.SIDECAR]
+        is_new = cluster.now - pod.created < MOMENT
+        if pod.is_active and (is_new or any(item.running_since for item in own)):
+            return True
+    return False
+
+
+def _is_stale(look: Look) -> bool:
+    # The rest of a file may be the fix. A deployer that we run applies it within moments.
+    states = (status.state for status in look.statuses.values())
+    if look.release.stage is Stage.DONE and State.NOT_APPLIED in states:
+        return True
+    return any(workload.has_stale_status for workload in look.workloads)
 
 
 def _suspects(look: Look) -> dict[Hashable, Suspect]:
@@ -55,11 +79,14 @@ def _suspects(look: Look) -> dict[Hashable, Suspect]:
 
 
 def _outlook(look: Look, explanation: Explanation) -> Outlook:
-    """Somebody may be about to replace a workload of another release, such as an old Job."""
     outlook = explanation.cause.reason.outlook
     last = explanation.steps[-1].subject.reference
-    if outlook in (Outlook.HOPELESS, Outlook.REFUSED) and last not in look.release.workloads:
+    if outlook in (Outlook.HOPELESS, Outlook.REFUSED) and last not in look.statuses:
+        # Somebody may be about to replace a workload of another release, such as an old Job.
         return Outlook.LASTING
+    if outlook is Outlook.HOPELESS and look.hooks:
+        # Helm ends by itself after a hook's last attempt. Until then, a signal is risky.
+        return Outlook.REFUSED
     return outlook
 
 
@@ -83,7 +110,7 @@ def is_past_deadline(look: Look, since: float) -> bool:
 
     The condition of an earlier attempt stays until Kubernetes retries, even after a fix.
     """
-    for workload in look.present:
+    for workload in look.workloads:
         progress = workload.condition("Progressing")
         is_new = progress.last_update_time >= since and not workload.has_stale_status
         if is_new and progress.reason == "ProgressDeadlineExceeded" and workload in look.down:

@@ -2,21 +2,29 @@
 
 import math
 import time
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol
 
 from service_precheck.core.errors import UsageError
 from service_precheck.stack.inputs.api import Api
+from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.why.answer.answer import Answer
+from service_precheck.stack.why.search.walk import only_broken
 from service_precheck.system import clock
 
 from .changes import Changes
 from .decision import Decision, Memory, decide
 from .evidence import evidence_in, is_past_deadline
-from .look import Look, Looker
-from .release import Release
+from .keeper import Keeper
+from .look import Look
+from .looker import Looker
+from .release import Deployer, Release, Stage
+from .states.status import State
+from .versions import absent
 
+DEFAULT_TIMEOUT_SECONDS = 600
 # Without changes, we pause this many seconds for each request of the last look, or for each second
 # of its CPU time. A minute then has about 40 requests. After a change, the pause is shorter.
 IDLE_PAUSE_PER_REQUEST = 1.5
@@ -34,22 +42,37 @@ class Ending(StrEnum):
     LASTING_CAUSE = "lasting-cause"
     PROGRESS_DEADLINE = "progress-deadline"
     TIMEOUT = "timeout"
+    HELM_FAILED = "helm-failed"
+    INTERRUPTED = "interrupted"
+    REPLACED = "replaced"
+    UNKNOWN = "unknown"
+
+    @property
+    def exit_status(self) -> int:
+        """0 for success, 1 if a script may roll the release back, and 2 without a verdict."""
+        if self in (Ending.REPLACED, Ending.UNKNOWN):
+            return UsageError.exit_status
+        return int(self is not Ending.UP)
 
 
 @dataclass(frozen=True)
 class Result:
-    """The end of the wait after some `seconds`. There is an answer unless the release is up."""
+    """The end of the wait after some `seconds`, with the last look and the causes, if any."""
 
     ending: Ending
     seconds: float
-    answer: Answer | None
+    look: Look | None = None
+    answer: Answer | None = None
 
 
 class Progress(Protocol):
-    """Shows the wait. `elapsed` is in seconds."""
+    """Shows the wait. All times are in seconds since its start, and may be infinite."""
 
     def update(self, elapsed: float, look: Look) -> None:
-        """Show the state of a release that is not up."""
+        """Show the state of a release."""
+
+    def expect(self, stop: float, timeout: float) -> None:
+        """Note when a cause will have lasted unless something changes, and the timeout."""
 
     def fail(self, elapsed: float, error: UsageError) -> None:
         """Show that a look has failed."""
@@ -59,26 +82,33 @@ class Progress(Protocol):
 
 
 class Follower:
-    """Follows one release. `timeout` and `grace` are in seconds."""
+    """Follows one release. Without a `timeout`, the default begins when the deployer has ended."""
 
     def __init__(
         self,
         api: Api,
-        release: Release,
+        deployer: Deployer,
         progress: Progress,
         *,
-        timeout: float,
+        timeout: float | None,
         grace: float,
         logs: bool,
     ) -> None:
         self._api = api
+        self._deployer = deployer
         self._progress = progress
-        self._timeout = timeout
-        self._changes = Changes(api, release)
-        self._looker = Looker(api, release, self._changes.last_seen, logs=logs)
+        self._timeout = math.inf if timeout is None else timeout
         self._grace = grace
+        keeper = Keeper(api, logs=logs)
+        self._changes = Changes(api, keeper)
+        self._looker = Looker(keeper, logs=logs)
         self._began = clock.monotonic()
         self._began_in_cluster = api.now()
+        self._memory = Memory()
+        self._last: Look | None = None
+        # The seconds until the next look that a decision needs.
+        self._due = math.inf
+        self._was_undoing = False
 
     @property
     def _elapsed(self) -> float:
@@ -86,53 +116,113 @@ class Follower:
 
     def follow(self) -> Result:
         """Block until the wait ends. Raises UsageError if the first or the last look fails."""
-        look: Look | None = None
-        memory = Memory()
         while True:
             requests, cpu_time = self._api.count, time.process_time()
-            is_first, is_last = look is None, self._elapsed >= self._timeout
-            due = math.inf
+            is_working = self._deployer.is_working()
+            if not is_working and self._timeout == math.inf:
+                self._timeout = self._elapsed + DEFAULT_TIMEOUT_SECONDS
+            self._due = math.inf
+            self._changes.clear()
             try:
-                self._changes.clear()
-                self._api.begin_round(self._began + self._timeout)
-                look = self._looker.look()
+                if result := self._round():
+                    return result
             except UsageError as error:
                 # An API server that is away for a while is not a verdict on the release.
-                if is_first or is_last:
+                if self._elapsed >= self._timeout or not (self._last or is_working):
                     raise
                 self._progress.fail(self._elapsed, error)
-            else:
-                memory, decision = decide(memory, evidence_in(look), self._grace)
-                if ending := self._ending(look, decision, is_last=is_last):
-                    seconds = self._elapsed
-                    return Result(ending, seconds, look.answer() if look.down else None)
-                self._progress.update(self._elapsed, look)
-                due = min(decision.next_look, look.up_at) - self._api.now()
             idle_pause = max(
-                IDLE_PAUSE_PER_REQUEST * (self._api.count - requests),
+                IDLE_PAUSE_PER_REQUEST * (self._api.count - requests + self._deployer.requests),
                 IDLE_PAUSE_PER_CPU_SECOND * (time.process_time() - cpu_time),
                 MIN_PAUSE_SECONDS,
             )
-            if is_first and look:
-                self._changes.start(look.present)
-            self._pause(min(idle_pause, MAX_PAUSE_SECONDS), due)
+            self._pause(min(idle_pause, MAX_PAUSE_SECONDS), is_working=is_working)
+
+    def _round(self) -> Result | None:
+        is_last = self._elapsed >= self._timeout
+        self._api.begin_round(self._began + self._timeout)
+        release = self._deployer.release()
+        match release.stage:
+            case Stage.INTERRUPTED:
+                return self._result(Ending.INTERRUPTED)
+            case Stage.UNDOING | Stage.FAILED:
+                return self._after_failure(release)
+            case Stage.WORKING if not release.members:
+                # The first hook may be quick.
+                self._due = max(self._elapsed / 10, 0.5)
+                return self._result(Ending.TIMEOUT) if is_last else None
+            case Stage.REPLACED:
+                return Result(Ending.REPLACED, self._elapsed, self._last)
+        self._changes.watch(release)
+        look = self._looker.look(release)
+        if self._last is None or is_last:
+            _check_existence(look, is_last=is_last)
+        self._last, self._was_undoing = look, False
+        self._progress.update(self._elapsed, look)
+        self._memory, decision = decide(self._memory, evidence_in(look), self._grace)
+        if ending := self._ending(look, decision, is_last=is_last):
+            return self._result(ending)
+        now = self._api.now()
+        self._due = min(decision.next_look, look.up_at) - now
+        self._progress.expect(self._elapsed + decision.stops_at - now, self._timeout)
+        return None
 
     def _ending(self, look: Look, decision: Decision, *, is_last: bool) -> Ending | None:
-        if not look.down:
-            return Ending.UP
+        if look.replacement:
+            return Ending.REPLACED
+        if not look.down and look.release.stage is Stage.DONE:
+            states = (look.statuses[item].state for item in look.statuses if item.kind == "job")
+            return Ending.UNKNOWN if State.UNKNOWN in states else Ending.UP
         if decision.is_lasting:
             return Ending.LASTING_CAUSE
+        if look.hooks:
+            # Only a lasting cause interrupts a hook. Helm has its own timeout.
+            return None
         if is_past_deadline(look, self._began_in_cluster):
             return Ending.PROGRESS_DEADLINE
         return Ending.TIMEOUT if is_last else None
 
-    def _pause(self, idle_pause: float, due: float) -> None:
-        """Wait until the next look. A decision may be `due` in fewer seconds."""
+    def _after_failure(self, release: Release) -> Result | None:
+        """Look once more, because a hook may have just failed. Later, a rollback would mislead."""
+        if release.members and not self._was_undoing:
+            self._was_undoing = True
+            with suppress(UsageError):
+                look = self._looker.look(release)
+                has_failed_hook = look.hooks and only_broken(look.explanations)
+                if has_failed_hook or not (self._last and self._last.explanations):
+                    self._last = look
+                    self._progress.update(self._elapsed, look)
+        return self._result(Ending.HELM_FAILED) if release.stage is Stage.FAILED else None
+
+    def _result(self, ending: Ending) -> Result:
+        seconds, look = self._elapsed, self._last
+        has_answer = look and look.explanations and ending is not Ending.REPLACED
+        return Result(ending, seconds, look, look.answer() if look and has_answer else None)
+
+    def _pause(self, idle_pause: float, *, is_working: bool) -> None:
+        """Wait until the next look."""
         start = self._elapsed
-        end = min(start + idle_pause, start + max(due, _TICK_SECONDS), self._timeout)
+        end = min(start + idle_pause, start + max(self._due, _TICK_SECONDS))
+        if start < self._timeout or not is_working:
+            end = min(end, self._timeout)
         busy_end = start + max(BUSY_SHARE * idle_pause, MIN_PAUSE_SECONDS)
         while (now := self._elapsed) < end and not self._changes.is_urgent:
             if self._changes.is_any and now >= busy_end:
                 return
+            if is_working != self._deployer.is_working():
+                return
             clock.sleep(min(_TICK_SECONDS, end - now))
             self._progress.tick(self._elapsed)
+
+
+def _check_existence(look: Look, *, is_last: bool) -> None:
+    """Raise UsageError if a file's objects are all absent, or if one still is at the timeout."""
+    readable = [item for item in look.statuses.values() if item.state is not State.UNKNOWN]
+    missing = [
+        status.resource
+        for status in readable
+        if status.state is State.NOT_APPLIED and isinstance(status.resource, Reference)
+    ]
+    if missing and not look.release.began and (is_last or len(missing) == len(readable)):
+        first = next((item for item in missing if item in look.release.workloads), missing[0])
+        raise absent(first, (item.reference for item in look.cluster.stack.workloads))

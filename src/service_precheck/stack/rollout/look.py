@@ -1,127 +1,111 @@
-"""Look at the cluster once: find the workloads of a release that are down, and their causes."""
+"""Look at the cluster once: find the objects of a release that are down, and their causes."""
 
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from service_precheck.stack.inputs.requests import Source
 from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Answer, Explanation
-from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.outlook import Reason
-from service_precheck.stack.why.answer.steps import Diagnosis, Named, Step, Subject
+from service_precheck.stack.why.answer.headline import ROUTES
+from service_precheck.stack.why.answer.steps import Named
 from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.search.search import about_workloads
-from service_precheck.stack.why.search.walk import find_causes
+from service_precheck.stack.why.search.walk import only_broken
 
-from .readiness import up_at
-from .release import Release, job_end
+from .release import Release
+from .states.status import State, Status
+
+_NO_NEW_POD = "No pod was replaced, so any changed settings are untested."
 
 
 @dataclass(frozen=True)
 class Look:
     """A release at one moment.
 
-    present: its workloads that exist.
-    down: those that are not up, with the deleted ones.
-    explanations: their causes. `own` are those among them that `why` does not know.
-    up_at: the time at which the next workload is up, unless it crashes. It may be infinite.
+    statuses: those of its members, without the hooks that have not begun.
+    explanations: the causes of those that are down.
+    pods_up: how many new pods of each workload are up.
+    began: the time at which the release began.
+    replacement: a sentence if another version has replaced this one, or "".
     """
 
     cluster: Cluster
     release: Release
-    present: list[Workload]
-    down: list[Named]
+    statuses: Mapping[Reference, Status]
     explanations: list[Explanation]
-    own: list[Explanation]
-    up_at: float
+    pods_up: Mapping[Reference, int]
+    began: float
+    replacement: str = ""
+
+    @property
+    def down(self) -> list[Named]:
+        """The objects that hold the release."""
+        return [status.resource for status in self.statuses.values() if status.steps]
+
+    @property
+    def workloads(self) -> list[Workload]:
+        """The workloads of which the cluster has the release's version."""
+        applied = (item for item in self.statuses.values() if item.state is not State.NOT_APPLIED)
+        return only(Workload, (status.resource for status in applied))
+
+    @property
+    def hooks(self) -> list[Workload]:
+        """The hooks that have begun, but have not succeeded."""
+        own = {member.reference for member in self.release.members if member.hook}
+        return [item for item in only(Workload, self.down) if item.reference in own]
+
+    @property
+    def ignored(self) -> dict[Reference, str]:
+        """The objects that do not count, each with the reason."""
+        others = (item for item in self.release.members if item.reference not in self.statuses)
+        hooks = [member.reference for member in others if not member.hook]
+        return dict.fromkeys(hooks, "it is a hook that does not exist now") | {
+            **self.release.ignored
+        }
+
+    @property
+    def up_at(self) -> float:
+        """The time at which the next object is up, unless something changes. It may be infinite."""
+        return min((status.up_at for status in self.statuses.values()), default=math.inf)
+
+    @property
+    def notes(self) -> list[str]:
+        """What does not hold the release, but may matter."""
+        notes = [note for status in self.statuses.values() for note in status.notes]
+        servers = [item for item in self.workloads if item.lifetime is Lifetime.ENDLESS]
+        pods = [pod for server in servers for pod in self.cluster.stack.pods_of(server)]
+        if pods and not self.down and all(pod.created < self.began for pod in pods):
+            notes.append(_NO_NEW_POD)
+        return [self.release.redactor.redact(note) for note in dict.fromkeys(notes)]
 
     def answer(self) -> Answer:
         """Return `why`'s full answer about the release. This may need further requests."""
-        cluster, everything = self.cluster, self.release.workloads
-        answer = about_workloads(cluster, self.present)
-        # A workload that only needs to run a little longer matters only if nothing else does.
-        own = [e for e in self.own if e.cause.kind is not CauseKind.STARTING]
-        explanations = (*own, *answer.explanations) or tuple(self.explanations)
+        cluster = self.cluster
+        is_stuck = any(not cluster.is_up(item) for item in self.workloads if item in self.down)
+        answer = about_workloads(cluster, self.workloads if is_stuck else [])
+        own = [item for item in self.explanations if item.cause not in answer.causes]
+        explanations = [*own, *answer.explanations]
+        # The headline names the routes separately.
+        down = [item for item in self.down if not isinstance(item, ROUTES)]
+        workloads = (
+            self.statuses[i].resource for i in self.release.workloads if i in self.statuses
+        )
+        resources = tuple(dict.fromkeys((*workloads, *down)))
         ready_pods = dict(zip(answer.down, answer.ready_pods, strict=True))
         return replace(
             answer,
-            name=everything[0].name if len(everything) == 1 else "",
-            resources=tuple(cluster.stack.get(item) or item for item in everything),
-            down=tuple(self.down),
-            ready_pods=tuple(ready_pods.get(item, 0) for item in self.down),
-            explanations=explanations,
+            name=resources[0].name if len(resources) == 1 else "",
+            resources=resources,
+            down=tuple(down),
+            ready_pods=tuple(ready_pods.get(item, 0) for item in down),
+            explanations=tuple(map(self._redacted, only_broken(explanations) or explanations)),
+            notes=answer.notes if is_stuck else tuple(cluster.requests.notes()),
         )
 
-
-class Looker:
-    """Looks at a release again and again. `last_seen` is as in `Changes`."""
-
-    def __init__(
-        self,
-        source: Source,
-        release: Release,
-        last_seen: Mapping[Reference, Workload],
-        *,
-        logs: bool,
-    ) -> None:
-        self._source = source
-        self._release = release
-        self._last_seen = last_seen
-        self._logs = logs
-        # `ttlSecondsAfterFinished` has deleted these Jobs after their success.
-        self._completed: set[Reference] = set()
-
-    def look(self) -> Look:
-        """Read the cluster. Raises UsageError."""
-        home, *others = self._release.namespaces
-        # The commands in an answer need no -n for the default namespace.
-        home = "" if home == self._source.namespace else home
-        cluster = Cluster(self._source, home, logs=self._logs, further_namespaces=others)
-        present, own = [], []
-        for reference in self._release.workloads:
-            workload = cluster.stack.get(reference)
-            if isinstance(workload, Workload):
-                present.append(workload)
-            elif explanation := self._why_deleted(cluster, reference):
-                own.append(explanation)
-
-        times = {workload: up_at(cluster, workload) for workload in present}
-        down = [workload for workload in present if times[workload] > cluster.now]
-        deleted = [explanation.resources[0] for explanation in own]
-        stuck = [workload for workload in down if not cluster.is_up(workload)]
-        own += (_on_trial(cluster, workload) for workload in down if workload not in stuck)
-        found = find_causes(cluster, lambda walk: walk.from_topic(stuck)) if stuck else []
-        soonest = min((times[workload] for workload in down), default=math.inf)
-        return Look(cluster, self._release, present, [*deleted, *down], found + own, own, soonest)
-
-    def _why_deleted(self, cluster: Cluster, workload: Reference) -> Explanation | None:
-        """Return None for a Job that has succeeded."""
-        last = self._last_seen.get(workload)
-        is_job = workload.kind == "job"
-        if workload in self._completed or (is_job and last and last.verdict.ready):
-            return None
-        end = job_end(self._source, workload) if is_job else None
-        if end and end.reason == "Completed":
-            self._completed.add(workload)
-            return None
-        name = f"the {workload.kind} {cluster.called(workload)}"
-        command = cluster.command(workload.namespace, "get events")
-        if end:
-            advice = "to keep its log, raise ttlSecondsAfterFinished"
-            cause = Diagnosis(CauseKind.JOB, f"{name} has failed", (workload,), command, advice)
-            cause = cause.with_reason(Reason.FAILED_JOB)
-            return _explanation(workload, "has failed, and is deleted now", cause, end.message)
-        cause = Diagnosis(CauseKind.MISSING, f"{name} has been deleted", (workload,), command)
-        return _explanation(workload, "no longer exists", cause.with_reason(Reason.MISSING))
-
-
-def _on_trial(cluster: Cluster, workload: Workload) -> Explanation:
-    sentence = f"{cluster.called(workload)} is ready, but must keep running a little longer"
-    cause = Diagnosis(CauseKind.STARTING, sentence, (), cluster.describe_command(workload))
-    return _explanation(workload, "has no readiness probe, or has crashed before", cause)
-
-
-def _explanation(workload: Named, words: str, cause: Diagnosis, *quotes: str) -> Explanation:
-    return Explanation(cause, (Step(Subject(workload), words, cause, quotes),))
+    def _redacted(self, item: Explanation) -> Explanation:
+        redact = self.release.redactor.redact
+        steps = (replace(step, quotes=tuple(map(redact, step.quotes))) for step in item.steps)
+        return replace(item, steps=tuple(steps))

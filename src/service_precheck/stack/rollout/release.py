@@ -1,161 +1,99 @@
-"""Find the workloads that belong to a release, from names, manifests or labels."""
+"""A release: every object that was deployed, at the version that was asked for."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import Protocol
 
-from service_precheck.core.errors import UsageError, closest, invalid
-from service_precheck.core.text import duration
-from service_precheck.kubernetes.kinds import built_in
-from service_precheck.stack.inputs.requests import Listing, Source
+from service_precheck.core.redaction import Redactor
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.base import HOOK, Object
-from service_precheck.stack.model.objects.events import Event
-from service_precheck.stack.model.objects.workload_kinds import Lifetime
-from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.why.reading.containers import controller_kind
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workload_kinds import workload_kind
 
-KINDS = ("deployment", "statefulset", "daemonset", "job")
-# A tool needs at most this many seconds to apply the objects of one release.
-_APPLY_SECONDS = 10
-# A Job that has failed this many seconds before the command belongs to an earlier release.
-_MAX_AGE_SECONDS = 300
+
+class Stage(Enum):
+    """How far the program that deploys a release has come."""
+
+    WORKING = auto()
+    # It has given up, and may be rolling back.
+    UNDOING = auto()
+    DONE = auto()
+    FAILED = auto()
+    INTERRUPTED = auto()
+    # Somebody else has deployed another version since.
+    REPLACED = auto()
+
+
+class Hook(Enum):
+    """When a hook runs, in relation to the other objects of its release."""
+
+    BEFORE = auto()
+    AFTER = auto()
 
 
 @dataclass(frozen=True)
-class Name:
-    """A workload as the user has named it. The kind and the namespace may be ""."""
+class Member:
+    """An object to follow. Its `manifest` is None if only its name is known."""
 
-    name: str
-    kind: str = ""
-    namespace: str = ""
+    reference: Reference
+    manifest: Object | None = None
+    hook: Hook | None = None
+
+    @property
+    def is_workload(self) -> bool:
+        """True for an object that runs pods, and for a single pod."""
+        return workload_kind(self.reference) is not None
+
+
+@dataclass(frozen=True)
+class Release:
+    """What is known about a release at one moment.
+
+    namespace: the one for objects that name none.
+    ignored: the objects that are left out, each with the reason.
+    began: the cluster's time at which the deployer started, if we have started it. Otherwise None.
+    previous: the manifests of the version before this one, if the deployer has them.
+    redactor: masks the values of its Secrets.
+    """
+
+    namespace: str
+    members: tuple[Member, ...] = ()
+    ignored: Mapping[Reference, str] = field(default_factory=dict)
+    stage: Stage = Stage.DONE
+    began: float | None = None
+    previous: Stack | None = None
+    redactor: Redactor = field(default_factory=lambda: Redactor((), ""))
+
+    @property
+    def workloads(self) -> list[Reference]:
+        """The members that run pods."""
+        return [member.reference for member in self.members if member.is_workload]
+
+
+class Deployer(Protocol):
+    """Knows a release. `requests` is the number of its own requests for each look."""
+
+    requests: int
+
+    def is_working(self) -> bool:
+        """Return True until it has ended. This is quick."""
+
+    def release(self) -> Release:
+        """Return the release as it is now. Raises UsageError."""
 
 
 @dataclass
-class Release:
-    """The workloads to follow, and the reason for each that is left out."""
+class Deployed:
+    """The deployer of a release that somebody else has applied, or will."""
 
-    workloads: list[Reference] = field(default_factory=list)
-    ignored: dict[Reference, str] = field(default_factory=dict)
+    known: Release
+    requests: int = 0
 
-    @property
-    def namespaces(self) -> list[str]:
-        """The namespaces of the workloads."""
-        return list(dict.fromkeys(workload.namespace for workload in self.workloads))
+    def is_working(self) -> bool:
+        """Return False."""
+        return False
 
-    def add(self, workload: Reference, reason_to_ignore: str = "") -> None:
-        """Follow a workload, unless there is a reason against it."""
-        if reason_to_ignore:
-            self.ignored[workload] = reason_to_ignore
-        elif workload not in self.workloads:
-            self.workloads.append(workload)
-
-
-def named(source: Source, names: Sequence[Name], namespace: str) -> Release:
-    """Return the workloads with some names. Raises UsageError."""
-    present = _in_namespaces(source, (name.namespace or namespace for name in names))
-    release = Release()
-    for name in names:
-        wanted = [_reference(kind, name.namespace or namespace, name.name) for kind in KINDS]
-        wanted = [reference for reference in wanted if name.kind in ("", reference.kind)]
-        found = [reference for reference in wanted if reference in present]
-        if not found and wanted[-1].kind == "job" and job_end(source, wanted[-1]):
-            found = wanted[-1:]
-        if not found:
-            raise _absent(wanted[0]._replace(kind=name.kind or "workload"), present)
-        for reference in found:
-            release.add(reference)
-    return release
-
-
-def applied(source: Source, manifests: Sequence[Object]) -> Release:
-    """Return the workloads in some manifests. Raises UsageError."""
-    workloads = only(Workload, manifests)
-    followed = [item for item in workloads if item.reference.kind in KINDS]
-    present = _in_namespaces(source, (item.namespace for item in followed))
-    release = Release()
-    for workload in workloads:
-        reference = workload.reference
-        if workload.lifetime is Lifetime.SCHEDULE:
-            continue
-        if reference.kind not in KINDS or not built_in(reference.full_kind):
-            release.add(reference, "this command does not follow its kind")
-        elif not workload.metadata.name:
-            release.add(reference, "its manifest has no name")
-        elif reference in present:
-            release.add(reference, _reason_to_ignore(present[reference]))
-        elif HOOK in workload.annotations:
-            release.add(reference, "it is a hook that does not exist now")
-        elif reference.kind == "job" and job_end(source, reference):
-            release.add(reference)
-        else:
-            raise _absent(reference, present)
-    return release
-
-
-def selected(source: Source, labels: str, namespace: str) -> Release:
-    """Return the workloads with some labels, in all namespaces without one. Raises UsageError."""
-    workloads = [item for item in _listed(source, namespace, labels) if not controller_kind(item)]
-    latest = max(map(_last_applied, workloads), default=0)
-    begun = max(latest - _APPLY_SECONDS, source.now() - _MAX_AGE_SECONDS)
-    release = Release()
-    for workload in workloads:
-        reason = _reason_to_ignore(workload)
-        failure = workload.condition("Failed")
-        if failure.is_true and failure.last_transition_time < begun:
-            age = duration(source.now() - failure.last_transition_time)
-            reason = f"it failed {age} ago, before this release"
-        release.add(workload.reference, reason)
-    return release
-
-
-def job_end(source: Source, job: Reference) -> Event | None:
-    """Return the event with which a deleted Job has succeeded or failed, if there is one."""
-    reply = source.send(Listing("events", job.namespace, fields="involvedObject.kind=Job"))
-    events = [event for event in only(Event, reply.objects) if event.involved.name == job.name]
-    # The events of an earlier Job with this name come before those of its successor.
-    last = max(events, key=lambda event: (event.time, _is_end(event)), default=None)
-    return last if last and _is_end(last) else None
-
-
-def _is_end(event: Event) -> bool:
-    ends = ("Completed", "BackoffLimitExceeded", "DeadlineExceeded", "PodFailurePolicy")
-    return event.reason in (*ends, "FailedIndexes", "MaxFailedIndexesExceeded")
-
-
-def _reason_to_ignore(workload: Workload) -> str:
-    if "test" in workload.annotations.get(HOOK, ""):
-        return "it is a test of Helm"
-    return "it is suspended" if workload.spec.suspend else ""
-
-
-def _last_applied(workload: Workload) -> float:
-    changes = workload.metadata.managed_fields
-    return max((item.time for item in changes if not item.subresource), default=workload.created)
-
-
-def _reference(kind: str, namespace: str, name: str) -> Reference:
-    known = built_in(kind)
-    assert known
-    return Reference(known.group, kind, namespace, name)
-
-
-def _in_namespaces(source: Source, namespaces: Iterable[str]) -> dict[Reference, Workload]:
-    lists = (_listed(source, namespace) for namespace in dict.fromkeys(namespaces))
-    return {item.reference: item for workloads in lists for item in workloads}
-
-
-def _listed(source: Source, namespace: str, labels: str = "") -> list[Workload]:
-    reply = source.send(Listing(",".join(KINDS), namespace, labels=labels))
-    if reply.error:
-        raise reply.failure(",".join(f"{kind}s" for kind in KINDS))
-    return only(Workload, reply.objects)
-
-
-def _absent(wanted: Reference, present: Iterable[Reference]) -> UsageError:
-    by_name = {item.name: item for item in present if item.namespace == wanted.namespace}
-    remedy = "apply it first, or choose another namespace with -n"
-    if meant := by_name.get(closest(wanted.name, by_name)):
-        remedy = f"did you mean {meant}? Otherwise, {remedy}"
-    problem = f"there is no {wanted.kind} {wanted.name} in the namespace {wanted.namespace}"
-    return invalid(problem, remedy)
+    def release(self) -> Release:
+        """Return the release."""
+        return self.known

@@ -1,7 +1,7 @@
 """Mask the secrets that a pod's own spec contains, wherever a log or an event repeats them."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import chain, filterfalse, islice
 from urllib.parse import unquote
 
@@ -10,6 +10,8 @@ from service_precheck.core.secret_names import is_path, is_probably_secret
 from service_precheck.core.secrets import MAX_UNMASKED_LENGTH
 from service_precheck.discovery.settings.names import key_named
 from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.configs import Secret
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.model.objects.workloads import Workload
 
@@ -35,6 +37,18 @@ _IN_COMMAND = re.compile(r"\$[A-Za-z_]\w*|--.*")
 def without_known_secrets(text: str, workload: Workload) -> str:
     """Return a text with `***` for each secret of a workload, even an encoded or cut one."""
     return _redactor(workload).redact(text)
+
+
+def redactor_for(manifests: Iterable[Object]) -> Redactor:
+    """Return a redactor for the values of the Secrets among some manifests."""
+    found: set[str] = set()
+    names = []
+    for item in manifests:
+        names.append(item.name)
+        for value in filter(None, item.reveal().values()) if isinstance(item, Secret) else ():
+            found.update((value[:MAX_TEXT_LENGTH], *_secrets_inside(value)))
+    secrets = [secret for secret in found if len(secret) > MAX_UNMASKED_LENGTH]
+    return Redactor(secrets, public=" ".join(names))
 
 
 @once_per_instance

@@ -1,11 +1,12 @@
 """What all objects of Kubernetes have in common."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import cached_property
 from typing import Self
 
 from service_precheck.core.verdict import Verdict
+from service_precheck.kubernetes import custom_resources
 from service_precheck.kubernetes.kinds import Kind, built_in
 from service_precheck.kubernetes.objects import Json
 from service_precheck.kubernetes.rules import judge
@@ -98,6 +99,12 @@ class Object:
         return self.metadata.creation_timestamp
 
     @property
+    def last_applied(self) -> float:
+        """The time of the last change, except to the status or the scale."""
+        changes = self.metadata.managed_fields
+        return max((item.time for item in changes if not item.subresource), default=self.created)
+
+    @property
     def is_live(self) -> bool:
         """True if the object comes straight from a cluster, not from a file."""
         return bool(self.created) and not self.source
@@ -149,13 +156,49 @@ class Object:
     @cached_property
     def verdict(self) -> Verdict:
         """The verdict of a `kube:` target on the object. Only one in a cluster can be ready."""
-        kind = built_in(self.reference.full_kind)
-        if kind is None:
-            kind = Kind(self.reference.kind, "", self.reference.group, "")
-        return judge(kind, self._document.manifest)
+        return judge(self._kind, self._document.manifest)
+
+    @property
+    def _kind(self) -> Kind:
+        reference = self.reference
+        return built_in(reference.full_kind) or Kind(reference.kind, "", reference.group, "")
+
+    @property
+    def has_status(self) -> bool:
+        """True if its controller has reported anything."""
+        return bool(self._document.manifest.get("status"))
+
+    @property
+    def objections(self) -> list[custom_resources.Signal]:
+        """The parts of a custom kind's status that are against it. Silence is not among them."""
+        return custom_resources.objections(self._kind, self._document.manifest)
+
+    @property
+    def is_paused(self) -> bool:
+        """True if somebody has stopped an object of a custom kind on purpose."""
+        return custom_resources.is_paused(self._document.manifest)
+
+    @cached_property
+    def scalars(self) -> frozenset[tuple[str, ...]]:
+        """The path and the text of each value in `spec` and `data`, to compare two versions."""
+        manifest = self._document.manifest
+        return frozenset(_scalars({name: manifest.get(name) for name in ("spec", "data")}))
 
     def verdict_for(self, spec: Spec) -> Verdict:
         """Return the verdict of a `kube:` target that may name conditions or fields."""
         if not spec.conditions and not spec.paths:
             return self.verdict
         return compare_fields(self._document.manifest, spec.conditions, spec.paths, hidden=False)
+
+
+def _scalars(value: object, *path: str) -> Iterator[tuple[str, ...]]:
+    if isinstance(value, dict):
+        for key, item in value.items():
+            yield from _scalars(item, *path, str(key))
+    elif isinstance(value, list):
+        # The API server may insert further containers or variables.
+        for index, item in enumerate(value):
+            name = item.get("name", index) if isinstance(item, dict) else index
+            yield from _scalars(item, *path, str(name))
+    elif value is not None:
+        yield (*path, str(value))

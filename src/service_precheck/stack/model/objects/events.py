@@ -27,6 +27,7 @@ class EventFields(Fields, frozen=True):
     reason: str = ""
     message: str = ""
     involved_object: InvolvedObject = InvolvedObject()
+    first_timestamp: Timestamp = Timestamp()
     last_timestamp: Timestamp = Timestamp()
     event_time: Timestamp = Timestamp()
     series: EventSeries = EventSeries()
@@ -36,7 +37,7 @@ class Event(Object):
     """An event.
 
     container: the name of the container that it is about, or "".
-    time: that of its last repetition, in seconds since 1970.
+    first_time, time: those of its first and its last repetition, in seconds since 1970.
     """
 
     def __init__(self, document: Document) -> None:
@@ -47,6 +48,7 @@ class Event(Object):
         self.involved = fields.involved_object
         self.container = self.involved.field_path.partition("{")[2].removesuffix("}")
         self.time = max(fields.last_timestamp, fields.event_time, fields.series.last_observed_time)
+        self.first_time = fields.first_timestamp or fields.event_time or self.time
 
     def is_about(self, resource: Object) -> bool:
         """Return True if the event is about an object, or one of its ReplicaSets."""

@@ -24,7 +24,7 @@ from .pods import Claim, Pod
 from .rbac import AccessRole, RoleBinding
 from .routers import ROUTE_KINDS, GatewayRoute, Ingress
 from .workload_kinds import workload_kind
-from .workloads import Workload
+from .workloads import ControllerRevision, Workload
 
 # The kinds that create one Secret of any name. The keys are KIND.GROUP.
 SECRET_PRODUCERS: dict[str, type[CustomResource]] = {
@@ -39,6 +39,7 @@ _CLASSES: dict[str, type[Object]] = {
     "pod": Pod,
     "persistentvolumeclaim": Claim,
     "event": Event,
+    "controllerrevision.apps": ControllerRevision,
     # Traffic
     "service": Service,
     "ingress.networking.k8s.io": Ingress,

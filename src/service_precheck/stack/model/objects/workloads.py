@@ -197,6 +197,17 @@ class Workload(Object):
         return observed.isdecimal() and int(observed) < self.metadata.generation
 
     @property
+    def has_failed(self) -> bool:
+        """True for a Job or a pod that has failed, and will not try again."""
+        has_given_up = self.condition("Failed").is_true or self.condition("FailureTarget").is_true
+        return has_given_up or self.status.phase == "Failed"
+
+    @property
+    def has_succeeded(self) -> bool:
+        """True for a Job or a pod that has ended well."""
+        return self.condition("Complete").is_true or self.status.phase == "Succeeded"
+
+    @property
     def is_aborted(self) -> bool:
         """True if the controller has given up an update, and returns to the stable version."""
         return self.status.abort or self.condition("Progressing").reason == "RolloutAborted"
@@ -238,3 +249,12 @@ class Workload(Object):
     def is_ordered(self) -> bool:
         """True if each pod starts only after the one before it is ready."""
         return self.traits.numbers_pods and self.spec.pod_management_policy != "Parallel"
+
+
+class ControllerRevision(Object):
+    """One `template` of a StatefulSet or a DaemonSet. The latest has the highest `number`."""
+
+    def __init__(self, document: Document) -> None:
+        super().__init__(document)
+        self.number = self._read(int, "revision")
+        self.template = self._try_to_read(PodTemplate, "data", "spec", "template")

@@ -7,11 +7,12 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.routers import Router
+from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
 
 from .answer import Answer, Conclusion, Explanation
 from .cause_kinds import CauseKind
-from .steps import Diagnosis, Named, Step, is_job
+from .steps import Diagnosis, Named, Step, Subject, is_job
 from .words import first_few, pods_are_ready
 
 # The sentence contains at most this many causes.
@@ -192,10 +193,12 @@ def _not_up(answer: Answer) -> str:
     count, total = len(answer.down), len(answer.resources)
     if total == 1:
         return f"{answer.resources[0].name} is not up"
+    are_workloads = all(workload_kind(Subject(item).reference) for item in answer.resources)
+    noun = "workloads" if are_workloads else "objects"
     if count == 1:
-        return f"1 of {total} workloads is not up"
+        return f"1 of {total} {noun} is not up"
     slow = f" ({len(answer.only_slow)} still starting)" if answer.only_slow else ""
-    return f"{count} of {total} workloads are not up{slow}"
+    return f"{count} of {total} {noun} are not up{slow}"
 
 
 def _broken_routes(answer: Answer) -> list[Named]:

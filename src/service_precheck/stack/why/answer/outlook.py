@@ -29,6 +29,7 @@ class Reason(Enum):
 
     NO_IMAGE = Outlook.REFUSED, "the image or its registry does not exist"
     PRIVATE_IMAGE = Outlook.REFUSED, "the registry denies a pod without pull secrets"
+    FINAL_FAILURE = Outlook.REFUSED, "a custom resource reports a final failure"
 
     CRASH = Outlook.LASTING, "a crash, also through a liveness probe or a hook"
     FAILING_JOB = Outlook.LASTING, "a Job's attempts keep failing, and blame no server"
@@ -41,6 +42,7 @@ class Reason(Enum):
     REFUSED_PULL_SECRET = Outlook.LASTING, "a refused pull secret"
     REJECTED_POD = Outlook.LASTING, "a quota or another refusal of the pod"
     WRONG_ROUTE = Outlook.LASTING, "a wrong selector or port"
+    REFUSED_ADDRESS = Outlook.LASTING, "a provider's error for a LoadBalancer or an Ingress"
     SCALED_TO_ZERO = Outlook.LASTING, "a dependency that is scaled to zero"
     CYCLE = Outlook.LASTING, "any other cycle"
 

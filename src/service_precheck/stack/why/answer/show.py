@@ -6,6 +6,7 @@ All text from the cluster is escaped here.
 import json
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from textwrap import wrap
 
 from service_precheck.core.text import escaped, listed
 from service_precheck.stack.diagram import Arrow, Box, Diagram
@@ -20,16 +21,17 @@ VERSION = 1
 _MAX_LINE = 2000
 
 
-def text(answer: Answer) -> Iterator[str]:
-    """Yield the lines of the answer for people."""
-    yield escaped(headline(answer), _MAX_LINE)
+def text(answer: Answer, columns: int = 0) -> Iterator[str]:
+    """Yield the lines of the answer for people. `columns` is the width of a terminal, or 0."""
+    yield from paragraph(headline(answer), columns)
     if answer.verdict is Conclusion.UP:
         scope = f" for the namespace {answer.namespace}" if answer.namespace else ""
         yield f"Checked {listed(answer.checked)}{scope}."
     elif answer.verdict is Conclusion.UNKNOWN:
         yield "The objects that kubectl could read show no problem."
         yield ""
-        yield _next(answer.blind_spots[0].command, "if this is forbidden, ask for RBAC access")
+        advice = "if this is forbidden, ask for RBAC access"
+        yield from next_step(answer.blind_spots[0].command, advice, columns)
     for count, explanation in enumerate(answer.explanations):
         cause = explanation.cause
         yield ""
@@ -41,17 +43,35 @@ def text(answer: Answer) -> Iterator[str]:
             yield ""
         yield from table(answer, explanation)
         yield ""
-        yield _next(cause.command, cause.advice)
+        yield from next_step(cause.command, cause.advice, columns)
     for note in (*_remarks(answer), *answer.notes):
         yield ""
-        yield escaped(note, _MAX_LINE)
+        yield from paragraph(note, columns)
 
 
-def _next(command: str, advice: Advice) -> str:
-    line = f"Next: {command}"
-    if advice:
-        line += f"    # {advice}"
-    return escaped(line, _MAX_LINE)
+def paragraph(words: str, columns: int, first: str = "", rest: str = "") -> list[str]:
+    """Return the escaped lines of a text, with their indents. Lines break only at spaces."""
+    line = escaped(words, _MAX_LINE)
+    if not columns:
+        return [first + line]
+    return wrap(
+        line,
+        columns,
+        initial_indent=first,
+        subsequent_indent=rest,
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+
+
+def next_step(command: str, advice: Advice, columns: int) -> list[str]:
+    """Return the lines with a command and its advice. One can paste them into a shell."""
+    line = escaped(f"Next: {command}    # {advice}" if advice else f"Next: {command}", _MAX_LINE)
+    if not columns or len(line) <= columns:
+        return [line]
+    *continued, last = paragraph(command, columns - 2, "Next: ", " " * 8)
+    comments = paragraph(str(advice), columns, "      # ", "      # ")
+    return [*(f"{part} \\" for part in continued), last, *comments]
 
 
 def _remarks(answer: Answer) -> Iterator[str]:

@@ -3,9 +3,9 @@
 import re
 from dataclasses import replace
 
+from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Claim
-from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
@@ -18,7 +18,7 @@ _RESERVED = re.compile(r'volume "([\w.-]+)" already bound to a different claim')
 _RELEASED = "is Released and its data belongs to this PVC, remove its claimRef; otherwise"
 
 
-def unbound(cluster: Cluster, claim: Claim, user: Workload) -> Diagnosis | None:
+def unbound(cluster: Cluster, claim: Claim, user: Object) -> Diagnosis | None:
     """Return why a claim is not bound. Return None if it is, or waits for its pod."""
     if claim.is_bound:
         return None
@@ -45,7 +45,7 @@ def _main_event(cluster: Cluster, claim: Claim) -> Event | None:
     return next(iter(events), None)
 
 
-def _cause_in(cluster: Cluster, event: Event, claim: Claim, user: Workload) -> Diagnosis:
+def _cause_in(cluster: Cluster, event: Event, claim: Claim, user: Object) -> Diagnosis:
     if found := _NO_CLASS.search(event.message):
         return _no_class(cluster, claim, found[1]).with_reason(Reason.MISSING)
     if found := _RESERVED.search(event.message):
@@ -60,7 +60,7 @@ def _cause_in(cluster: Cluster, event: Event, claim: Claim, user: Workload) -> D
 
 
 def _without_volume(
-    cluster: Cluster, claim: Claim, user: Workload, *, may_be_slow: bool
+    cluster: Cluster, claim: Claim, user: Object, *, may_be_slow: bool
 ) -> Diagnosis:
     command = cluster.command(claim.namespace, f"describe pvc {claim.name}")
     if may_be_slow and cluster.now - claim.created < STUCK:

@@ -143,6 +143,10 @@ class Requests:
         """Return the objects of another kind. The list is empty if they are unknown."""
         return self._replies.ask(Listing(kind, namespace, labels=labels, fields=fields)).objects
 
+    def reply(self, listing: Listing) -> Reply:
+        """Like `get`, for a caller that handles failures. The reply may be LATER."""
+        return self._replies.ask(listing)
+
     def find(self, kind: str, namespace: str, *, labels: str = "") -> list[Object] | None:
         """Return the objects of a kind that the user may be unable to read, or None if unknown.
 

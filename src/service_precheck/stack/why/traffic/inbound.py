@@ -25,11 +25,11 @@ def faults(cluster: Cluster) -> list[Step]:
     for router in cluster.routers:
         steps += routers.faults(cluster, router)
     for service in cluster.home_services:
-        if _may_be_empty(cluster, service):
+        if may_be_empty(cluster, service):
             continue
         # A broken port may be unused. It counts only if no other port works.
         if all(_blockers_by_port(cluster, service)):
-            steps += _port_steps(cluster, service)
+            steps += port_steps(cluster, service)
         else:
             steps += _likely_faults(cluster, service)
     for service in cluster.stack.services.values():
@@ -63,10 +63,11 @@ def seems_to_work(cluster: Cluster, service: Service) -> bool:
 
 def service_steps(cluster: Cluster, service: Service) -> list[Step]:
     """Return what is in the way of any port of a Service, or of its external address."""
-    return _port_steps(cluster, service) + _address_steps(cluster, service)
+    return port_steps(cluster, service) + _address_steps(cluster, service)
 
 
-def _port_steps(cluster: Cluster, service: Service) -> list[Step]:
+def port_steps(cluster: Cluster, service: Service) -> list[Step]:
+    """Return what is in the way of any port of a Service."""
     blockers = dict.fromkeys(chain.from_iterable(_blockers_by_port(cluster, service)))
     subject = Subject(service)
     return [Step(subject, "has no ready endpoints", blocker, choice="pods") for blocker in blockers]
@@ -79,7 +80,7 @@ def _blockers_by_port(cluster: Cluster, service: Service) -> list[Blockers]:
     return [services.blockers(cluster, service, host, port) for port in service.ports]
 
 
-def _may_be_empty(cluster: Cluster, service: Service) -> bool:
+def may_be_empty(cluster: Cluster, service: Service) -> bool:
     """Return True if a Service has no pods, probably on purpose.
 
     For example, a lone primary has a Service for its replicas. Its operator then owns another

@@ -9,6 +9,7 @@ from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import pods_behind, services_of
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step, Subject
 from service_precheck.stack.why.pods.missing import missing
 from service_precheck.stack.why.producers.reports import quote_message
@@ -51,7 +52,8 @@ def _aborted(cluster: Cluster, workload: Workload) -> Step:
     if workload.traits.retry:
         retry = cluster.command(workload.namespace, workload.traits.retry.format(workload.name))
         advice += f"; if it was a false alarm, run {retry}"
-    return _failure(cluster, workload, "has aborted its update", message, advice)
+    state = "has aborted its update"
+    return _failure(cluster, workload, state, message, advice, reason=Reason.FINAL_FAILURE)
 
 
 def degraded(cluster: Cluster, workload: Workload) -> Step:
@@ -60,11 +62,19 @@ def degraded(cluster: Cluster, workload: Workload) -> Step:
 
 
 def _failure(
-    cluster: Cluster, workload: Workload, state: str, message: str, advice: Advice
+    cluster: Cluster,
+    workload: Workload,
+    state: str,
+    message: str,
+    advice: Advice,
+    *,
+    reason: Reason = Reason.OTHER,
 ) -> Step:
     sentence = f"{cluster.called(workload)} {state}"
     command = cluster.describe_command(workload)
-    cause = Diagnosis(CauseKind.ROLLOUT, sentence, (workload.reference,), command, advice)
+    cause = Diagnosis(
+        CauseKind.ROLLOUT, sentence, (workload.reference,), command, advice, reason=reason
+    )
     words = state
     if _has_stable_pod(cluster, workload):
         words += ", and still runs its stable version"

@@ -16,11 +16,6 @@ class CustomResource(Object):
     """An object of a kind that Kubernetes itself does not have."""
 
     @property
-    def has_status(self) -> bool:
-        """True if its operator has reported anything."""
-        return bool(self._document.manifest.get("status"))
-
-    @property
     def has_clear_status(self) -> bool:
         """True if the status shows whether it is ready. Otherwise, a gate asks for an option."""
         return self.has_status and not self.verdict.inconclusive

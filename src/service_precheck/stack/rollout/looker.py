@@ -1,0 +1,171 @@
+"""Read the cluster again and again, and give each object of a release its status."""
+
+import math
+from collections.abc import Mapping
+from dataclasses import replace
+
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.base import HOOK, Object
+from service_precheck.stack.model.objects.configs import ConfigMap
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.pods import Claim, Pod
+from service_precheck.stack.model.objects.routers import Ingress
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.start.orders import ARGO_HOOK
+from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.search.walk import Walk, find_causes
+
+from .keeper import Keeper
+from .look import Look
+from .release import Hook, Member, Release, Stage
+from .states.absent import absent_status
+from .states.claims import claim_status
+from .states.custom import custom_status
+from .states.finding import live_objects
+from .states.services import ingress_status, service_status
+from .states.status import Scene, State, Status, up
+from .states.workloads import Runs
+from .versions import doubts, other_image, start_of
+
+# An object that the deployer leaves unchanged counts this many seconds after the first hooks.
+_APPLYING_SECONDS = 30
+Live = Mapping[Reference, Object | None]
+
+
+class Looker:
+    """Looks at a release. It remembers what later looks can no longer see."""
+
+    def __init__(self, keeper: Keeper, *, logs: bool) -> None:
+        self._keeper = keeper
+        self._logs = logs
+        self._runs = Runs()
+        # The members that the cluster has had in the release's version.
+        self._matched: set[Reference] = set()
+        # The Jobs that have succeeded. Their events may expire.
+        self._completed: set[Reference] = set()
+        self._began: float | None = None
+        self._applying_since = math.inf
+
+    def look(self, release: Release) -> Look:
+        """Read the cluster. Raises UsageError."""
+        cluster = self._cluster(release)
+        live = live_objects(cluster, [member.reference for member in release.members])
+        present = only(Object, live.values())
+        began = release.began or self._began or start_of(present, cluster.now)
+        if release.began and _is_applying(release, live):
+            self._applying_since = min(self._applying_since, cluster.now)
+        members = [member for member in release.members if _has_begun(member, release, live)]
+        workloads = only(Workload, (live.get(member.reference) for member in members))
+
+        def statuses() -> dict[Reference, Status]:
+            scene = Scene(cluster, Walk(cluster), workloads, began, release.previous)
+            return {item.reference: self._status(scene, release, item, live) for item in members}
+
+        found = cluster.settled(statuses)
+        steps = [step for status in found.values() for step in status.steps]
+        explanations = find_causes(cluster, lambda _: steps) if steps else []
+        pods_up = {item.reference: self._runs.count_up(cluster, item) for item in workloads}
+        replacement = self._replacement(release, live)
+        look = Look(cluster, release, found, explanations, pods_up, began, replacement)
+        self._remember(look, members)
+        return look
+
+    def _cluster(self, release: Release) -> Cluster:
+        own = release.workloads or [member.reference for member in release.members[:1]]
+        home, *others = dict.fromkeys(item.namespace for item in own) or [release.namespace]
+        # The commands in an answer need no -n for the default namespace.
+        home = "" if home == self._keeper.namespace else home
+        return Cluster(self._keeper, home, logs=self._logs, further_namespaces=others)
+
+    def _status(self, scene: Scene, release: Release, member: Member, live: Live) -> Status:
+        reference = member.reference
+        if reference not in live:
+            note = f"You are not allowed to read {reference.full_kind}, such as {reference}."
+            return Status(State.UNKNOWN, reference, notes=[note])
+        item = live[reference]
+        if member.hook and isinstance(item, Workload):
+            return self._hook_status(scene, release, item)
+        if release.stage is not Stage.DONE:
+            return self._status_meanwhile(scene, item or reference)
+        if item is None:
+            if reference in self._completed:
+                return up(reference)
+            was_applied = reference in self._matched or bool(release.began) or not member.manifest
+            return absent_status(scene, reference, was_applied=was_applied)
+        if not release.began and (words := other_image(member.manifest, item)):
+            status = scene.starting(item, f"{item} {words}", "is not the version in the manifest")
+            return replace(status, state=State.NOT_APPLIED)
+        status = self._own_status(scene, item)
+        return replace(status, notes=[*doubts(member.manifest, item), *status.notes])
+
+    def _hook_status(self, scene: Scene, release: Release, hook: Workload) -> Status:
+        if release.stage is Stage.DONE or hook.has_succeeded:
+            return up(hook)
+        if isinstance(hook, Pod) and scene.cluster.is_up(hook):
+            return scene.starting(hook, f"the hook {hook.name} is running", "has not ended yet")
+        return self._own_status(scene, hook)
+
+    def _status_meanwhile(self, scene: Scene, item: Object | Reference) -> Status:
+        """Return a status while the deployer works. An old version's faults are not its own."""
+        if isinstance(item, Object) and self._applying_since <= scene.cluster.now:
+            status = self._own_status(scene, item)
+            is_late = scene.cluster.now >= self._applying_since + _APPLYING_SECONDS
+            if item.last_applied >= scene.began or is_late or status.state is State.UP:
+                return status
+        return Status(State.NOT_APPLIED, item)
+
+    def _own_status(self, scene: Scene, item: Object) -> Status:
+        match item:
+            case Workload():
+                return self._runs.status(scene, item)
+            case Service():
+                return service_status(scene, item)
+            case Ingress():
+                return ingress_status(scene, item)
+            case Claim():
+                return claim_status(scene, item)
+            case ConfigMap():
+                return up(item)
+            case _:
+                return custom_status(scene, item)
+
+    def _replacement(self, release: Release, live: Live) -> str:
+        for member in release.members if release.stage is Stage.DONE else ():
+            item = live.get(member.reference)
+            is_known = member.reference in self._matched
+            if item and is_known and (words := other_image(member.manifest, item)):
+                return f"{item} now {words}"
+        return ""
+
+    def _remember(self, look: Look, members: list[Member]) -> None:
+        for member in members:
+            status = look.statuses[member.reference]
+            item = status.resource
+            if isinstance(item, Object) and not other_image(member.manifest, item):
+                self._matched.add(member.reference)
+            if member.reference.kind == "job" and status.state is State.UP:
+                self._completed.add(member.reference)
+        # Until everything is applied, the last change may be that of an earlier release.
+        if all(status.state is not State.NOT_APPLIED for status in look.statuses.values()):
+            self._began = look.began
+
+
+def _has_begun(member: Member, release: Release, live: Live) -> bool:
+    """Return False for a hook that does not exist, or is that of an earlier release."""
+    item = live.get(member.reference)
+    if member.hook:
+        return item is not None and item.created >= (release.began or 0)
+    annotations = member.manifest.annotations if member.manifest else {}
+    return item is not None or annotations.keys().isdisjoint((HOOK, ARGO_HOOK))
+
+
+def _is_applying(release: Release, live: Live) -> bool:
+    """Return True if the deployer is past its first hooks."""
+    first = [member for member in release.members if member.hook is Hook.BEFORE]
+    begun = only(Workload, (live[m.reference] for m in first if _has_begun(m, release, live)))
+    if not all(hook.has_succeeded for hook in begun):
+        return False
+    # We may have missed a quick hook.
+    others = only(Object, (live.get(m.reference) for m in release.members if not m.hook))
+    return len(begun) == len(first) or any(o.last_applied >= (release.began or 0) for o in others)

@@ -1,0 +1,1 @@
+"""When an object of each kind counts as up. Only an objection keeps one down."""

@@ -1,0 +1,38 @@
+"""Decide what it means that an object of a release does not exist."""
+
+from dataclasses import replace
+
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.rollout.keeper import end_in, job_events
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.outlook import Reason
+from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is_job
+
+from .status import Scene, State, Status, up
+
+
+def absent_status(scene: Scene, item: Reference, *, was_applied: bool) -> Status:
+    """Return the status of an object. Kubernetes may have deleted a Job after its end."""
+    cluster = scene.cluster
+    name = f"the {item.kind} {cluster.called(item)}"
+    command = cluster.command(item.namespace, "get events")
+    if is_job(item):
+        reply = cluster.requests.reply(job_events(item))
+        end = end_in(reply, item)
+        if end and end.reason == "Completed":
+            return up(item)
+        if end:
+            advice = "to keep its log, raise ttlSecondsAfterFinished"
+            cause = Diagnosis(CauseKind.JOB, f"{name} has failed", (item,), command, advice)
+            cause = cause.with_reason(Reason.FAILED_JOB)
+            step = Step(Subject(item), "has failed, and is deleted now", cause, (end.message,))
+            return Status(State.NOT_UP, item, [step])
+        if reply.error and was_applied:
+            note = f"{item} has been deleted, and without its events, its result is unknown."
+            return Status(State.UNKNOWN, item, notes=[note])
+    if not was_applied:
+        status = scene.starting(item, f"{name} does not exist yet", "is not applied")
+        return replace(status, state=State.NOT_APPLIED)
+    cause = Diagnosis(CauseKind.MISSING, f"{name} has been deleted", (item,), command)
+    step = Step(Subject(item), "no longer exists", cause.with_reason(Reason.MISSING))
+    return Status(State.NOT_UP, item, [step])
