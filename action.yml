@@ -22,6 +22,9 @@ inputs:
     default: "false"
   sarif-file:
     description: For lint, also write the findings to this SARIF file, for GitHub code scanning.
+  add-to-path:
+    description: Set to true to put precheck on the PATH of the later steps.
+    default: "false"
   full:
     description: Set to true to also install the extras sql and aws, which SQLAlchemy targets and IAM authentication need.
     default: "false"
@@ -33,14 +36,14 @@ runs:
   using: composite
   steps:
     - name: Check the inputs
-      if: inputs.targets == '' && inputs.lint == '' && inputs.rollout == ''
+      if: inputs.targets == '' && inputs.lint == '' && inputs.rollout == '' && inputs.add-to-path != 'true'
       shell: bash
       run: |
-        echo "::error::service-precheck has nothing to do; set the input targets, rollout or lint"
+        echo "::error::service-precheck has nothing to do; set the input targets, rollout, lint or add-to-path"
         exit 2
 
     - id: python
-      uses: actions/setup-python@v6
+      uses: actions/setup-python@ece7cb06caefa5fff74198d8649806c4678c61a1 # v6.3.0
       with:
         python-version: "3.15"
         update-environment: false
@@ -58,6 +61,23 @@ runs:
         "${pip[@]}" --require-hashes -r "$GITHUB_ACTION_PATH/requirements/$VARIANT.txt" \
           -r "$GITHUB_ACTION_PATH/requirements/build.txt"
         "${pip[@]}" --no-build-isolation "$GITHUB_ACTION_PATH"
+
+    # The folder has only this script, so the job keeps its own python and pip.
+    - name: Add precheck to the PATH
+      if: inputs.add-to-path == 'true'
+      shell: bash
+      env:
+        PYTHON: ${{ steps.python.outputs.python-path }}
+      run: | # zizmor: ignore[github-env] the path contains no input
+        home="$RUNNER_TEMP/service-precheck"
+        mkdir -p "$home/path"
+        cat >"$home/path/precheck" <<SCRIPT
+        #!/usr/bin/env bash
+        export LD_LIBRARY_PATH=$(printf %q "${PYTHON%/bin/*}/lib")\${LD_LIBRARY_PATH:+:\$LD_LIBRARY_PATH}
+        exec $(printf '%q ' "$home/bin/python" -I "$home/bin/precheck")"\$@"
+        SCRIPT
+        chmod +x "$home/path/precheck"
+        echo "$home/path" >>"$GITHUB_PATH"
 
     - name: Lint
       if: inputs.lint != ''
@@ -98,14 +118,7 @@ runs:
         [ -z "$NAMESPACE" ] || rollout+=("--namespace=$NAMESPACE")
         [ -z "$TIMEOUT" ] || rollout+=("--timeout=$TIMEOUT")
         read -ra words <<<"${ARGUMENTS//$'\n'/ }"
-        answer="$RUNNER_TEMP/rollout.txt" status=0
-        "${rollout[@]}" "${words[@]}" --output=text | tee "$answer" || status=$?
-        if [ "$status" = 1 ]; then
-          echo "::error title=The release is not up::$(sed -n '1{s/%/%25/g;p;}' "$answer")"
-          # The answer quotes logs. In an indented block, they cannot become Markdown.
-          { printf '### The release is not up\n\n'; sed 's/^/    /' "$answer"; } >>"$GITHUB_STEP_SUMMARY"
-        fi
-        exit "$status"
+        "${rollout[@]}" "${words[@]}"
 
     - name: Wait
       if: inputs.targets != ''

@@ -1,4 +1,4 @@
 rules:
   unpinned-uses:
     # These files publish nothing.
-    ignore: [action.yml, ci.yml, nightly.yml]
+    ignore: [ci.yml, nightly.yml]

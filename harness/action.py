@@ -51,6 +51,7 @@ class Runner:
             if step["name"] == INSTALL and variables["VARIANT"] in self._installed:
                 continue
             variables |= {"RUNNER_TEMP": str(self._folder), "GITHUB_ACTION_PATH": str(ROOT)}
+            variables["GITHUB_ACTIONS"] = "true"
             options = "--noprofile", "--norc", "-eo", "pipefail"
             done = subprocess.run(
                 [need(step["shell"], "bash"), *options, "-c", step["run"]],

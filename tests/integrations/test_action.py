@@ -106,6 +106,27 @@ def test_rollout(runner, tmp_path, stack, status):
 
 
 @pytest.mark.system
+def test_add_to_path(runner, tmp_path):
+    """A later step finds `precheck`, and nothing else."""
+    added = tmp_path / "path"
+    status, log = runner.run({"add-to-path": "true"}, tmp_path, {"GITHUB_PATH": str(added)})
+    assert status == 0, log
+    folder = Path(added.read_text().strip())
+    assert [path.name for path in folder.iterdir()] == ["precheck"]
+    done = subprocess.run(
+        [folder / "precheck", "rollout", "--help"], capture_output=True, text=True
+    )
+    assert done.stdout.startswith("usage: precheck rollout")
+
+
+def test_actions_are_pinned():
+    """A tag can move, and this action runs with the credentials of a cluster."""
+    used = [step["uses"] for step in ACTION["runs"]["steps"] if "uses" in step]
+    assert used
+    assert all(re.fullmatch(r".+@[0-9a-f]{40}", name) for name in used)
+
+
+@pytest.mark.system
 def test_chart(runner: Runner, tmp_path: Path) -> None:
     """With real Helm, the matcher and SARIF get the files of a chart and its subchart."""
     files = []
