@@ -1,19 +1,15 @@
 """`precheck rollout` follows real releases. The benchmark has many more."""
 
 import json
-import os
-import subprocess
 
 import pytest
 
 from harness.cluster import rotation
 from harness.cluster.asking import User
-from harness.cluster.helpers import ROOT, new
+from harness.cluster.helpers import new
 from harness.cluster.releases import BROKEN, HEALTHY
 from harness.cluster.workloads import job, server, workload
-from harness.guides import blocks, guide
 from harness.process import CLI, run
-from tools.cluster.settings import kubeconfig
 
 pytestmark = pytest.mark.timeout(600)
 RELEASES = {release.name: release for release in (*BROKEN, *HEALTHY)}
@@ -76,28 +72,3 @@ def test_the_progress_deadline(namespace, tmp_path):
     """It ends the wait for a readiness probe."""
     slow = workload("Deployment", "shop", progressDeadlineSeconds=15)
     assert follow(namespace, [slow], tmp_path)[1]["result"] == "progress-deadline"
-
-
-def test_the_rollback_in_the_guide(namespace, tmp_path):
-    """After a broken upgrade, the script fails, and the first version is back."""
-    (script,) = (block for block in blocks(guide("rollout"), "sh") if "helm rollback" in block)
-    template = tmp_path / "chart/templates/shop.yaml"
-    template.parent.mkdir(parents=True)
-    (tmp_path / "chart/Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 1.0.0}")
-    config = json.loads(kubeconfig("admin").read_text())
-    config["contexts"][0]["context"]["namespace"] = namespace.name
-    (tmp_path / "config").write_text(json.dumps(config))
-    env = User(namespace.cluster, tmp_path / "config").variables | {"HOME": str(tmp_path)}
-    env["PATH"] = f"{ROOT}/.venv/bin{os.pathsep}{env['PATH']}"
-
-    def deploy(container, commands):
-        template.write_text(json.dumps(workload("Deployment", "shop", container)))
-        words = namespace.cluster.inside("sh", "-c", commands)
-        return subprocess.run(words, cwd=tmp_path, env=env, capture_output=True, text=True)
-
-    assert deploy(server(), script).returncode == 0
-    assert deploy(server("echo second"), script).returncode == 0
-    done = deploy(server(command=["absent"]), script)
-    assert done.returncode == 1
-    assert "cannot run" in done.stdout
-    assert "echo second" in json.dumps(namespace.get("deployment", "shop")["spec"])

@@ -49,8 +49,7 @@ def aftermath(source: Source, helm: Helm, queries: Queries, name: str) -> Afterm
             old += [str(member.reference)] * (lead < 0)
         result.sentences.append(_versions(new, old, helm.number, stable[-1].number))
     for hook in _running_hooks(release, only(Workload, live.values())):
-        stop = cluster.command(hook.namespace, f"delete {hook}")
-        result.sentences.append(f"The hook {hook} is still running. To end it, run {stop}")
+        result.sentences.append(f"The hook {hook} is still running, and may yet succeed.")
     # Never advise to undo somebody else's revision.
     is_ours = all(item.number <= helm.number or item.is_rollback for item in history)
     is_undone = bool(history) and history[-1].is_rollback and not new
