@@ -151,16 +151,19 @@ def test_a_missing_command_under_cri_o():
     assert run.seconds < 5
 
 
-def test_a_volume_that_lacks_a_key():
-    """The kubelet's message names only the volume, and the pod's spec shows the rest."""
+@pytest.mark.parametrize(
+    ("word", "named"), [("config", "the configmap"), ("secret", "a Secret in")]
+)
+def test_a_volume_that_lacks_a_key(word, named):
+    """The kubelet's message names only the volume. The pod's spec may show the object."""
     snapshot = Snapshot.of("configmap-volume-missing")
     for item in snapshot.objects:
         if item.get("reason") == "FailedMount":
             start = item["message"].partition(" : ")[0]
-            item["message"] = f"{start} : configmap references non-existent config key: a.conf"
+            item["message"] = f"{start} : references non-existent {word} key: a.conf"
     run = rollout(snapshot, script=retrying(snapshot))
     assert run.result == "lasting-cause"
-    assert re.search(r"the configmap \S+ has no key a.conf", run.document["answer"])
+    assert re.search(f"{named} .* has no key a.conf", run.document["answer"])
 
 
 def test_a_pull_secret_that_the_release_may_still_write():

@@ -64,6 +64,12 @@ def missing_for_volume(cluster: Cluster, message: str, pod: Pod) -> Diagnosis | 
         names = {source.name for source in pod.pod.volume(volume).sources if source.kind is kind}
         if len(names) == 1:
             return _missing_key(cluster, reference_to(kind, pod.namespace, names.pop()), key, user)
+        sentence = f"a {kind} in the volume {volume} of {cluster.called(user)} has no key {key}"
+        advice = Edit("then add the key, or correct its name", user)
+        cause = Diagnosis(
+            CauseKind.MISSING, sentence, (user.reference,), cluster.describe_command(pod), advice
+        )
+        return cause.with_reason(Reason.MISSING)
     return missing_in_message(cluster, message, user)
 
 
