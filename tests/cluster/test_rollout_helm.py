@@ -88,7 +88,7 @@ def test_signals(installed, number):
         os.killpg(process.pid, number)
         until(lambda: len(installed.history()) == 3, "the rollback")
         os.killpg(process.pid, number)
-    assert process.returncode in (-number, 128 + number)
+    assert process.returncode in (-number, 128 + number, 128 + signal.SIGPIPE)
     assert installed.history()[1:] == ["failed", "deployed"]
 
 

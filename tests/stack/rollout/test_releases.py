@@ -171,7 +171,9 @@ def test_a_deleted_job_without_its_events():
 def test_a_suspended_job(in_manifest, labels, result):
     """It counts if a queue has suspended it until its turn."""
     snapshot = Snapshot.of("job-suspended")
-    (job,) = (copy.deepcopy(item) for item in snapshot.objects if item["kind"] == "Job")
+    snapshot.manifest("Job", "")["metadata"]["labels"] = labels
+    job = copy.deepcopy(snapshot.manifest("Job", ""))
     job["spec"]["suspend"] = in_manifest
-    job["metadata"]["labels"] = labels
-    assert rollout(snapshot, "--timeout=5s", manifests=[job]).result == result
+    run = rollout(snapshot, "--timeout=5s", manifests=[job])
+    assert run.result == result
+    assert ("Kueue" in run.document["answer"]) == bool(labels)

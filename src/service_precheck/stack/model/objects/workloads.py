@@ -178,6 +178,11 @@ class Workload(Object):
         return None
 
     @property
+    def queue(self) -> str:
+        """The queue in which Kueue suspends the workload until its turn, or ""."""
+        return self.metadata.labels.get("kueue.x-k8s.io/queue-name", "")
+
+    @property
     def template_source(self) -> Reference:
         """The object that should have the pod template, even if the stack lacks it."""
         if self.spec.workload_ref is None:

@@ -17,8 +17,6 @@ from service_precheck.stack.rollout.release import Member, Release
 # The other kinds cannot fail, and the role `view` cannot read most of them. A ConfigMap shows when
 # the release began.
 _FOLLOWED = Workload | Service | Claim | Router | CustomResource | ConfigMap
-# Kueue suspends a Job with this label until its turn.
-_QUEUE = "kueue.x-k8s.io/queue-name"
 
 
 def described_by(manifests: Sequence[Object], namespace: str) -> Release:
@@ -45,4 +43,4 @@ def reason_to_ignore(item: Object) -> str:
         return ""
     if item.traits.is_part or not (item.traits.is_custom or built_in(item.reference.full_kind)):
         return "this command does not follow its kind"
-    return "it is suspended" if item.spec.suspend and _QUEUE not in item.metadata.labels else ""
+    return "it is suspended" if item.spec.suspend and not item.queue else ""

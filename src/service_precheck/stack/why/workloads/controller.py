@@ -79,6 +79,9 @@ def _no_controller(cluster: Cluster, workload: Workload) -> Diagnosis:
 
 def switched_off(cluster: Cluster, workload: Workload, state: Inactivity) -> Diagnosis:
     """Return the cause that somebody has scaled down, suspended or paused a workload."""
+    if state is Inactivity.SUSPENDED and workload.queue:
+        sentence = f"{cluster.called(workload)} waits for its turn in Kueue"
+        return Diagnosis(CauseKind.STARTING, sentence, (), cluster.describe_command(workload))
     sentence = f"{cluster.called(workload)} {state}"
     if is_job(workload):
         sentence = f"the job {sentence}"
