@@ -31,7 +31,7 @@ OPTIONS = (
     Option("selector", LABELS, "follow the workloads with these labels"),
     NAMESPACE,
     Option("all-namespaces", FLAG, "with --selector, look in all namespaces", False),
-    Option("timeout", DURATION, "give up after this long (default: 10m after Helm has ended)"),
+    Option("timeout", DURATION, "give up after this long (default: 10m; with Helm, from its end)"),
     Option("grace", DURATION, "the time in which a cause may go away", 60.0),
     Option("output", choice("text", "json"), "the format of the result", "text"),
     *CLUSTER_OPTIONS,

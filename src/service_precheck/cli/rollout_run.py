@@ -11,7 +11,7 @@ from service_precheck.stack.rollout.follow import Ending, Follower, Result
 from service_precheck.stack.rollout.output import github
 from service_precheck.stack.rollout.output import result as shown
 from service_precheck.stack.rollout.output.progress import Lines
-from service_precheck.stack.rollout.release import Deployer, Release, Stage
+from service_precheck.stack.rollout.release import Deployer, Release
 from service_precheck.stack.rollout.sources.helm.aftermath import Aftermath, aftermath
 from service_precheck.stack.rollout.sources.helm.command import Command, read_command
 from service_precheck.stack.rollout.sources.helm.deployer import Helm
@@ -50,7 +50,7 @@ class Run:
             print(shown.as_json(result, left), flush=True)
         elif left:
             self._print(shown.last_lines(left, self._columns))
-        if result.ending is not Ending.UP:
+        if result.ending.exit_status == 1:
             lines = (*shown.text(result, 0), *(shown.last_lines(left, 0) if left else ()))
             github.report(shown.first_line(result), lines, self._environment)
         return result.ending.exit_status
@@ -77,7 +77,7 @@ class Run:
     def _follow_helm(self, api: Api, command: Command, namespace: str) -> int:
         queries = Queries(command, namespace)
         earlier = queries.history()
-        release = Release(namespace, stage=Stage.WORKING, began=api.time_of_next_change())
+        release = Release(namespace, began=api.time_of_next_change())
         with running(command.words, self._helm_output, self._helm_error) as process:
             helm = Helm(process, queries, earlier, release, runs_hooks=command.runs_hooks)
             result = self.follow(api, helm)

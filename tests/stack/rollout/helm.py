@@ -91,7 +91,7 @@ class Helm:
     @contextmanager
     def _running(self, *_):
         self.has_started = True
-        self.history.append({"revision": 2, "status": "pending-upgrade"})
+        self.history.append({"revision": len(self.history) + 1, "status": "pending-upgrade"})
         yield self
 
     def _query(self, words, **_):

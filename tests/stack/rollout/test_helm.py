@@ -118,6 +118,23 @@ def test_a_fault_that_the_previous_revision_had():
     assert "older than the release" in run.notes
 
 
+def test_a_fault_that_only_a_failed_revision_had():
+    """That revision never ran, so the fault is new."""
+    helm = Helm(Shop())
+    helm.shop.service["spec"]["selector"] = {"app": "odrers"}
+    helm.history.append({"revision": 2, "status": "failed"})
+    helm.manifests[3] = helm.shop.manifests
+    assert helm.upgrade(lambda _: helm.end(0)).kinds == ["selector"]
+
+
+def test_the_pending_revision_of_another_pipeline():
+    """Our Helm fails at its lock. Nothing advises to roll the other release back."""
+    helm = Helm(Shop())
+    changing_the_image(helm)
+    run = helm.upgrade(lambda elapsed: setattr(helm, "status", 1 if elapsed > 5 else None))
+    assert (run.result, run.document["rollback"]) == ("helm-failed", None)
+
+
 def test_a_neighbour():
     """Its fault never touches our release."""
     helm = with_workload(Snapshot.of("crash-with-last-words"), "search")
@@ -129,8 +146,11 @@ def test_old_pods_during_the_first_hook():
     """This release may be their fix."""
     helm = with_workload(Snapshot.of("crash-with-last-words"), "search")
     job = add_hook(helm, Snapshot.of("job-still-running"))
+    # Somebody else changes an object before the hook exists.
+    helm.shop.applied(helm.shop.service, 0)
 
     def script(elapsed):
+        job["metadata"]["name"] = "migrate" if elapsed > 5 else "absent"
         retrying(helm.shop.snapshot)(elapsed)
         if elapsed > 300:
             job["status"] = {"conditions": [{"type": "Complete", "status": "True"}]}
@@ -182,16 +202,18 @@ def test_the_failed_hook_of_an_earlier_release():
     assert helm.upgrade(lambda elapsed: elapsed > 200 and helm.end(0)).status == 0
 
 
-def test_no_signal_while_an_attempt_runs():
+@pytest.mark.parametrize("change", [{}, {"state": {"waiting": {"reason": "ContainerCreating"}}}])
+def test_no_signal_while_an_attempt_runs(change):
     """Even for another object's cause. The hook could succeed during the rollback."""
     helm = with_workload(with_pull_error("not found"), "pricing")
-    add_hook(helm, Snapshot.of("job-still-running"), "post-upgrade")
+    job = add_hook(helm, Snapshot.of("job-still-running"), "post-upgrade")
+    statuses(hook_pods(helm)[0])[-1].update(change)
     helm.apply()
 
     def script(elapsed):
         retrying(helm.shop.snapshot)(elapsed)
-        for pod in hook_pods(helm) if elapsed > 200 else ():
-            statuses(pod)[-1]["state"] = {"terminated": {"exitCode": 1}}
+        if elapsed > 200:
+            job["status"] = {"conditions": [{"type": "Complete", "status": "True"}]}
 
     assert helm.upgrade(script).result == "lasting-cause"
     assert helm.signalled_at > 200

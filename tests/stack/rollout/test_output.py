@@ -73,6 +73,22 @@ def test_the_secrets_of_the_manifests():
     assert not any("get secret" in request for request in snapshot.requests)
 
 
+def test_a_host_from_a_secret():
+    """The cause would name it, too."""
+    snapshot = with_log(
+        Snapshot.of("crash-with-last-words"),
+        "search",
+        "dial tcp: lookup tenant-db7 on 10.96.0.10:53: no such host",
+    )
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}}
+    secret["stringData"] = {"host": "tenant-db7"}
+    run = rollout(
+        snapshot, "--timeout=1s", manifests=[secret, snapshot.manifest("Deployment", "search")]
+    )
+    assert run.kinds == ["missing"]
+    assert "tenant-db7" not in run.stdout + run.log
+
+
 @pytest.mark.parametrize(("stack", "count"), [("all-is-up", 0), ("command-not-found", 1)])
 def test_in_github_actions(tmp_path, capfd, stack, count):
     """A failure gets one annotation, and the whole answer goes into the summary."""

@@ -8,7 +8,7 @@
 | `follow` | when to look at the cluster, and how the wait ends |
 | `decision` | which causes have lasted long enough |
 | `evidence` | which causes count |
-| `look` | which objects are down right now, and why |
+| `looker`, `look` | which objects are down right now, and why |
 | `versions` | whether the cluster has the release's version of an object |
 | `states/` | when an object of each kind counts as up |
 | `changes`, `keeper` | what has changed since the last look, and what has been deleted |

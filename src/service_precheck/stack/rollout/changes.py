@@ -14,7 +14,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 
 from .keeper import Keeper
 from .release import Release
-from .states.finding import listing_for
+from .states.live import listing_for
 
 # A watch starts at most this often.
 _RETRY_SECONDS = 60

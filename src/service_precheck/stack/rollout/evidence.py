@@ -41,11 +41,11 @@ def evidence_in(look: Look) -> Evidence:
         pods_up=look.pods_up,
         has_starting_sibling=has_starting_sibling,
         is_stale=_is_stale(look),
-        is_hook_running=any(is_running(look.cluster, hook) for hook in look.hooks),
+        is_hook_running=any(_is_running(look.cluster, hook) for hook in look.hooks),
     )
 
 
-def is_running(cluster: Cluster, hook: Workload) -> bool:
+def _is_running(cluster: Cluster, hook: Workload) -> bool:
     """Return True if an attempt of a hook runs, or is about to."""
     for pod in cluster.stack.pods_of(hook):
         own = [item for item in containers_of(pod) if item.where is not Where.SIDECAR]
@@ -81,13 +81,13 @@ def _suspects(look: Look) -> dict[Hashable, Suspect]:
 def _outlook(look: Look, explanation: Explanation) -> Outlook:
     outlook = explanation.cause.reason.outlook
     last = explanation.steps[-1].subject.reference
-    if outlook in (Outlook.HOPELESS, Outlook.REFUSED) and last not in look.statuses:
-        # Somebody may be about to replace a workload of another release, such as an old Job.
-        return Outlook.LASTING
-    if outlook is Outlook.HOPELESS and look.hooks:
-        # Helm ends by itself after a hook's last attempt. Until then, a signal is risky.
-        return Outlook.REFUSED
-    return outlook
+    if outlook not in (Outlook.HOPELESS, Outlook.REFUSED):
+        return outlook
+    if look.hooks:
+        # A signal interrupts the hook, so that must have failed beyond the grace period, too.
+        return Outlook.REFUSED if last in look.release.hooks else Outlook.LASTING
+    # Somebody may be about to replace a workload of another release, such as an old Job.
+    return outlook if last in look.statuses else Outlook.LASTING
 
 
 def _times_held(explanation: Explanation) -> dict[Subject, float]:

@@ -128,7 +128,7 @@ class Follower:
                     return result
             except UsageError as error:
                 # An API server that is away for a while is not a verdict on the release.
-                if self._elapsed >= self._timeout or not (self._last or is_working):
+                if not is_working and (self._elapsed >= self._timeout or not self._last):
                     raise
                 self._progress.fail(self._elapsed, error)
             idle_pause = max(
@@ -147,7 +147,7 @@ class Follower:
                 return self._result(Ending.INTERRUPTED)
             case Stage.UNDOING | Stage.FAILED:
                 return self._after_failure(release)
-            case Stage.WORKING if not release.members:
+            case Stage.PREPARING:
                 # The first hook may be quick.
                 self._due = max(self._elapsed / 10, 0.5)
                 return self._result(Ending.TIMEOUT) if is_last else None
@@ -223,6 +223,6 @@ def _check_existence(look: Look, *, is_last: bool) -> None:
         for status in readable
         if status.state is State.NOT_APPLIED and isinstance(status.resource, Reference)
     ]
-    if missing and not look.release.began and (is_last or len(missing) == len(readable)):
+    if missing and not look.release.has_own_deployer and (is_last or len(missing) == len(readable)):
         first = next((item for item in missing if item in look.release.workloads), missing[0])
         raise absent(first, (item.reference for item in look.cluster.stack.workloads))

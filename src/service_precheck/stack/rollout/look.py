@@ -1,4 +1,4 @@
-"""Look at the cluster once: find the objects of a release that are down, and their causes."""
+"""The result of one look at the cluster: the objects that are down, and their causes."""
 
 import math
 from collections.abc import Mapping
@@ -54,16 +54,16 @@ class Look:
     @property
     def hooks(self) -> list[Workload]:
         """The hooks that have begun, but have not succeeded."""
-        own = {member.reference for member in self.release.members if member.hook}
-        return [item for item in only(Workload, self.down) if item.reference in own]
+        return [item for item in only(Workload, self.down) if item.reference in self.release.hooks]
 
     @property
     def ignored(self) -> dict[Reference, str]:
         """The objects that do not count, each with the reason."""
-        others = (item for item in self.release.members if item.reference not in self.statuses)
-        hooks = [member.reference for member in others if not member.hook]
-        return dict.fromkeys(hooks, "it is a hook that does not exist now") | {
-            **self.release.ignored
+        in_files = (member.reference for member in self.release.members if not member.hook)
+        absent = [item for item in in_files if item not in self.statuses]
+        return {
+            **dict.fromkeys(absent, "it is a hook that does not exist now"),
+            **self.release.ignored,
         }
 
     @property
@@ -86,8 +86,9 @@ class Look:
         cluster = self.cluster
         is_stuck = any(not cluster.is_up(item) for item in self.workloads if item in self.down)
         answer = about_workloads(cluster, self.workloads if is_stuck else [])
-        own = [item for item in self.explanations if item.cause not in answer.causes]
-        explanations = [*own, *answer.explanations]
+        found = [redacted(item, self.release) for item in answer.explanations]
+        known = {item.cause for item in found}
+        explanations = [item for item in self.explanations if item.cause not in known] + found
         # The headline names the routes separately.
         down = [item for item in self.down if not isinstance(item, ROUTES)]
         workloads = (
@@ -101,11 +102,19 @@ class Look:
             resources=resources,
             down=tuple(down),
             ready_pods=tuple(ready_pods.get(item, 0) for item in down),
-            explanations=tuple(map(self._redacted, only_broken(explanations) or explanations)),
+            explanations=tuple(only_broken(explanations) or explanations),
             notes=answer.notes if is_stuck else tuple(cluster.requests.notes()),
         )
 
-    def _redacted(self, item: Explanation) -> Explanation:
-        redact = self.release.redactor.redact
-        steps = (replace(step, quotes=tuple(map(redact, step.quotes))) for step in item.steps)
-        return replace(item, steps=tuple(steps))
+
+def redacted(item: Explanation, release: Release) -> Explanation:
+    """Return an explanation without the values of the release's Secrets, which a log may repeat."""
+    redact, cause = release.redactor.redact, item.cause
+    steps = (
+        replace(
+            s, text=redact(s.text), target=redact(s.target), quotes=tuple(map(redact, s.quotes))
+        )
+        for s in item.steps
+    )
+    cause = replace(cause, sentence=redact(cause.sentence), advice=redact(str(cause.advice)))
+    return Explanation(cause, tuple(steps))

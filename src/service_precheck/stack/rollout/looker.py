@@ -17,12 +17,12 @@ from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.search.walk import Walk, find_causes
 
 from .keeper import Keeper
-from .look import Look
+from .look import Look, redacted
 from .release import Hook, Member, Release, Stage
 from .states.absent import absent_status
 from .states.claims import claim_status
 from .states.custom import custom_status
-from .states.finding import live_objects
+from .states.live import live_objects
 from .states.services import ingress_status, service_status
 from .states.status import Scene, State, Status, up
 from .states.workloads import Runs
@@ -42,9 +42,7 @@ class Looker:
         self._runs = Runs()
         # The members that the cluster has had in the release's version.
         self._matched: set[Reference] = set()
-        # The Jobs that have succeeded. Their events may expire.
-        self._completed: set[Reference] = set()
-        self._began: float | None = None
+        self._began = 0.0
         self._applying_since = math.inf
 
     def look(self, release: Release) -> Look:
@@ -53,8 +51,8 @@ class Looker:
         live = live_objects(cluster, [member.reference for member in release.members])
         present = only(Object, live.values())
         began = release.began or self._began or start_of(present, cluster.now)
-        if release.began and _is_applying(release, live):
-            self._applying_since = min(self._applying_since, cluster.now)
+        is_applying = _is_applying(release, live)
+        self._applying_since = min(self._applying_since, cluster.now) if is_applying else math.inf
         members = [member for member in release.members if _has_begun(member, release, live)]
         workloads = only(Workload, (live.get(member.reference) for member in members))
 
@@ -64,7 +62,8 @@ class Looker:
 
         found = cluster.settled(statuses)
         steps = [step for status in found.values() for step in status.steps]
-        explanations = find_causes(cluster, lambda _: steps) if steps else []
+        causes = find_causes(cluster, lambda _: steps) if steps else []
+        explanations = [redacted(item, release) for item in causes]
         pods_up = {item.reference: self._runs.count_up(cluster, item) for item in workloads}
         replacement = self._replacement(release, live)
         look = Look(cluster, release, found, explanations, pods_up, began, replacement)
@@ -89,11 +88,11 @@ class Looker:
         if release.stage is not Stage.DONE:
             return self._status_meanwhile(scene, item or reference)
         if item is None:
-            if reference in self._completed:
-                return up(reference)
-            was_applied = reference in self._matched or bool(release.began) or not member.manifest
+            was_applied = (
+                reference in self._matched or release.has_own_deployer or not member.manifest
+            )
             return absent_status(scene, reference, was_applied=was_applied)
-        if not release.began and (words := other_image(member.manifest, item)):
+        if not release.has_own_deployer and (words := other_image(member.manifest, item)):
             status = scene.starting(item, f"{item} {words}", "is not the version in the manifest")
             return replace(status, state=State.NOT_APPLIED)
         status = self._own_status(scene, item)
@@ -140,12 +139,11 @@ class Looker:
 
     def _remember(self, look: Look, members: list[Member]) -> None:
         for member in members:
-            status = look.statuses[member.reference]
-            item = status.resource
+            item = look.statuses[member.reference].resource
             if isinstance(item, Object) and not other_image(member.manifest, item):
                 self._matched.add(member.reference)
-            if member.reference.kind == "job" and status.state is State.UP:
-                self._completed.add(member.reference)
+            if isinstance(item, Workload):
+                self._keeper.take(item)
         # Until everything is applied, the last change may be that of an earlier release.
         if all(status.state is not State.NOT_APPLIED for status in look.statuses.values()):
             self._began = look.began
@@ -155,7 +153,7 @@ def _has_begun(member: Member, release: Release, live: Live) -> bool:
     """Return False for a hook that does not exist, or is that of an earlier release."""
     item = live.get(member.reference)
     if member.hook:
-        return item is not None and item.created >= (release.began or 0)
+        return item is not None and item.created >= release.began
     annotations = member.manifest.annotations if member.manifest else {}
     return item is not None or annotations.keys().isdisjoint((HOOK, ARGO_HOOK))
 
@@ -168,4 +166,4 @@ def _is_applying(release: Release, live: Live) -> bool:
         return False
     # We may have missed a quick hook.
     others = only(Object, (live.get(m.reference) for m in release.members if not m.hook))
-    return len(begun) == len(first) or any(o.last_applied >= (release.began or 0) for o in others)
+    return len(begun) == len(first) or any(o.last_applied >= release.began for o in others)

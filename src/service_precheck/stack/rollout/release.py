@@ -15,6 +15,8 @@ from service_precheck.stack.model.objects.workload_kinds import workload_kind
 class Stage(Enum):
     """How far the program that deploys a release has come."""
 
+    # It has not shown yet what the release is.
+    PREPARING = auto()
     WORKING = auto()
     # It has given up, and may be rolling back.
     UNDOING = auto()
@@ -40,11 +42,6 @@ class Member:
     manifest: Object | None = None
     hook: Hook | None = None
 
-    @property
-    def is_workload(self) -> bool:
-        """True for an object that runs pods, and for a single pod."""
-        return workload_kind(self.reference) is not None
-
 
 @dataclass(frozen=True)
 class Release:
@@ -52,7 +49,7 @@ class Release:
 
     namespace: the one for objects that name none.
     ignored: the objects that are left out, each with the reason.
-    began: the cluster's time at which the deployer started, if we have started it. Otherwise None.
+    began: the cluster's time at which the deployer started, if we have started it. Otherwise 0.
     previous: the manifests of the version before this one, if the deployer has them.
     redactor: masks the values of its Secrets.
     """
@@ -61,14 +58,24 @@ class Release:
     members: tuple[Member, ...] = ()
     ignored: Mapping[Reference, str] = field(default_factory=dict)
     stage: Stage = Stage.DONE
-    began: float | None = None
+    began: float = 0
     previous: Stack | None = None
     redactor: Redactor = field(default_factory=lambda: Redactor((), ""))
 
     @property
     def workloads(self) -> list[Reference]:
         """The members that run pods."""
-        return [member.reference for member in self.members if member.is_workload]
+        return [member.reference for member in self.members if workload_kind(member.reference)]
+
+    @property
+    def hooks(self) -> list[Reference]:
+        """The members that are hooks."""
+        return [member.reference for member in self.members if member.hook]
+
+    @property
+    def has_own_deployer(self) -> bool:
+        """True if we have started the deployer, so that we know what it has applied."""
+        return bool(self.began)
 
 
 class Deployer(Protocol):

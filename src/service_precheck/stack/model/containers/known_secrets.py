@@ -42,9 +42,9 @@ def without_known_secrets(text: str, workload: Workload) -> str:
 def redactor_for(manifests: Iterable[Object]) -> Redactor:
     """Return a redactor for the values of the Secrets among some manifests."""
     found: set[str] = set()
-    names = []
+    names: list[str] = []
     for item in manifests:
-        names.append(item.name)
+        names += (item.name, item.namespace)
         for value in filter(None, item.reveal().values()) if isinstance(item, Secret) else ():
             found.update((value[:MAX_TEXT_LENGTH], *_secrets_inside(value)))
     secrets = [secret for secret in found if len(secret) > MAX_UNMASKED_LENGTH]

@@ -31,7 +31,7 @@ class Reason(Enum):
     PRIVATE_IMAGE = Outlook.REFUSED, "the registry denies a pod without pull secrets"
     FINAL_FAILURE = Outlook.REFUSED, "a custom resource reports a final failure"
 
-    CRASH = Outlook.LASTING, "a crash, also through a liveness probe or a hook"
+    CRASH = Outlook.LASTING, "a crash, also through a liveness probe or a postStart hook"
     FAILING_JOB = Outlook.LASTING, "a Job's attempts keep failing, and blame no server"
     OLD_POD = Outlook.LASTING, "a StatefulSet keeps a broken old pod"
     OUT_OF_MEMORY = Outlook.LASTING, "out of memory"

@@ -21,7 +21,7 @@ class Helm:
 
     earlier: the history before its start.
     known: the release so far. It has no members until Helm has created its revision.
-    number: that of this revision, or 0.
+    number, stable: the numbers of this revision and of the last deployed one before it, or 0.
     """
 
     requests = 2
@@ -38,6 +38,7 @@ class Helm:
         self.earlier = earlier
         self.known = known
         self.number = 0
+        self.stable = max((item.number for item in earlier if item.status == "deployed"), default=0)
         self._process = process
         self._queries = queries
         self._runs_hooks = runs_hooks
@@ -49,7 +50,7 @@ class Helm:
 
     def release(self) -> Release:
         """Return the release as it is now. Raises UsageError."""
-        stage = self._stage()
+        stage = self._stage()  # It may update `known`.
         return replace(self.known, stage=stage)
 
     def _stage(self) -> Stage:
@@ -62,9 +63,9 @@ class Helm:
         if not self._has_succeeded:
             self._find_revision(history)
         if status is None:
-            own = [item for item in history if item.number == self.number]
-            has_given_up = self.number and not (own and own[0].status in _UNDER_WAY)
-            return Stage.UNDOING if has_given_up else Stage.WORKING
+            if any(item.number == self.number and item.status in _UNDER_WAY for item in history):
+                return Stage.WORKING
+            return Stage.UNDOING if self.number else Stage.PREPARING
         if not self.number:
             raise invalid("Helm has ended without a new revision", "check helm history")
         self._has_succeeded = True
@@ -79,9 +80,8 @@ class Helm:
         revision = new[-1]
         manifests = self._queries.objects("manifest", revision.number)
         hooks = self._queries.objects("hooks", revision.number) if self._runs_hooks else []
-        before = history[: history.index(revision)]
-        previous = self._queries.objects("manifest", before[-1].number) if before else []
-        action = "install" if revision.status == "pending-install" or not before else "upgrade"
+        previous = self._queries.objects("manifest", self.stable) if self.stable else []
+        action = "install" if revision.status == "pending-install" or not last else "upgrade"
         release = described_by(manifests, self.known.namespace)
         self.number = revision.number
         self.known = replace(
