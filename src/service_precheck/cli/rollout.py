@@ -6,8 +6,10 @@
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import closing
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
+from service_precheck.arguments import before_command
 from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.targets.option import Option
@@ -55,6 +57,10 @@ SYNTAX = Syntax("rollout", USAGE, DESCRIPTION, OPTIONS, runs_command=True)
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Print the progress and the result, and return the exit status."""
+    if not {("helm", "upgrade"), ("helm", "install")}.isdisjoint(
+        pairwise(before_command(arguments))
+    ):
+        raise invalid("Helm's command lacks the -- before it", "write precheck rollout -- helm ...")
     parsed = SYNTAX.read(arguments)
     from service_precheck.stack.inputs.api import connected
     from service_precheck.stack.rollout.release import Deployed

@@ -17,6 +17,7 @@ from tests.stack.rollout.simulation import (
     with_retries_left,
 )
 from tests.stack.snapshot import Replay, Snapshot
+from tests.stack.why.situations import condition
 
 ERROR = "ERROR: column email already exists"
 
@@ -98,6 +99,39 @@ def test_a_lasting_cause(rolls_back, image, sentence, has_command):
     assert run.document["rollback"] == ("helm rollback shop 1 -n shop" if has_command else None)
 
 
+def test_values_that_the_cluster_fills_in():
+    """A chart may look up a claim's volume, or spell out defaults. Neither shows a version."""
+    shop = Shop()
+    claim = shop.add("PersistentVolumeClaim", "data", spec={}, status={"phase": "Bound"})
+    helm = Helm(shop)
+    claim["spec"]["volumeName"] = "pv-1"
+    container = changing_the_image(helm)
+    container |= {"stdin": False, "tty": False, "workingDir": "/"}
+    helm.on_signal = lambda: (container.update(image="shop/orders:1"), helm.add_rollback())
+    run = helm.upgrade(lambda _: None, "--timeout=5s")
+    assert "runs the previous version" in run.notes
+    assert run.document["rollback"] is None
+
+
+def test_a_hook_that_runs_into_its_deadline():
+    """Kubernetes deletes its pod, so the answer quotes the log from the look before."""
+    helm = Helm(Shop())
+    source = Snapshot.of("job-still-running")
+    source.logs = dict.fromkeys(source.logs, "waiting for a lock")
+    job = add_hook(helm, source)
+
+    def script(elapsed):
+        if elapsed > 20 and helm.status is None:
+            failed = {"type": "Failed", "status": "True", "reason": "DeadlineExceeded"}
+            job["status"] = {"conditions": [failed]}
+            helm.shop.snapshot.objects.remove(hook_pods(helm)[0])
+            helm.end(1)
+
+    run = helm.upgrade(script)
+    assert run.kinds == ["job"]
+    assert "waiting for a lock" in run.stdout
+
+
 def test_a_fault_after_helm_has_finished():
     """The last lines show the command that rolls back."""
     helm = Helm(Shop())
@@ -133,6 +167,51 @@ def test_the_pending_revision_of_another_pipeline():
     changing_the_image(helm)
     run = helm.upgrade(lambda elapsed: setattr(helm, "status", 1 if elapsed > 5 else None))
     assert (run.result, run.document["rollback"]) == ("helm-failed", None)
+    assert run.document["objects"] == []
+
+
+def test_a_rollback_that_leaves_a_broken_pod():
+    """A StatefulSet does not replace it, so the rollback times out."""
+    shop = Shop()
+    shop.deployment.update(
+        kind="StatefulSet", status={"observedGeneration": 1, "updateRevision": "a"}
+    )
+    owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "orders", "controller": True}
+    shop.pod["metadata"] |= {"name": "orders-0", "ownerReferences": [owner]}
+    condition(shop.pod, "Ready")["status"] = "False"
+    helm = Helm(shop)
+    failed = {"revision": 3, "status": "failed", "description": 'Release "shop" failed: timed out'}
+    helm.on_signal = lambda: helm.history.append(failed)
+    notes = helm.upgrade(lambda _: None, "--timeout=5s").notes
+    assert "Helm's rollback, revision 3, has failed" in notes
+    assert "kubectl delete pod/orders-0" in notes
+
+
+@pytest.mark.parametrize("is_over", [True, False])
+def test_helm_fails_after_a_slow_hook(is_over):
+    """The hook is the answer only if it is still running."""
+    helm = Helm(Shop())
+    job = add_hook(helm, Snapshot.of("job-still-running"))
+
+    def script(elapsed):
+        if elapsed > 20:
+            helm.end(1)
+            if is_over:
+                job["status"] = {"conditions": [{"type": "Complete", "status": "True"}]}
+
+    assert ("migrate" in helm.upgrade(script).document["answer"]) != is_over
+
+
+def test_a_failed_hook_besides_the_rollback():
+    """The answer leaves out the pods of the rollback, and does not point to a deleted log."""
+    helm = Helm(Shop())
+    job = add_hook(helm, Snapshot.of("migration-failed"), "post-upgrade")
+    job["metadata"]["annotations"]["helm.sh/hook-delete-policy"] = "hook-failed"
+    helm.apply()
+    helm.shop.deployment["status"]["availableReplicas"] = 0
+    why = helm.upgrade(lambda elapsed: elapsed > 1 and helm.end(1)).document["why"]
+    assert why["not_up"] == ["job/migrate"]
+    assert why["causes"][0]["command"] == "kubectl get events"
 
 
 def test_a_neighbour():

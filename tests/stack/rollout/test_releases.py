@@ -121,6 +121,7 @@ def test_a_workload_that_somebody_deletes():
     [
         ("-n shop", "write deployment/shop, -f app.yaml, -l app=shop or -- helm"),
         ("orders -l app=shop", "only one of them"),
+        ("helm upgrade --install shop hunter2", "write precheck rollout -- helm"),
         ("orders -A", "-A needs a selector"),
         (
             "odrers",

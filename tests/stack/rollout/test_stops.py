@@ -390,7 +390,7 @@ def test_a_node_whose_clock_is_ahead(has_probe, seconds):
     assert rollout(snapshot, "orders").seconds == pytest.approx(seconds, abs=1)
 
 
-@pytest.mark.parametrize(("desired", "result"), [(1, "up"), (2, "timeout")])
+@pytest.mark.parametrize(("desired", "result"), [(0, "up"), (1, "up"), (2, "timeout")])
 def test_a_daemon_set_with_a_pod_on_a_lost_node(desired, result):
     """Its controller no longer counts that node, but leaves the pod."""
     snapshot = Snapshot.of("all-is-up")
@@ -404,7 +404,9 @@ def test_a_daemon_set_with_a_pod_on_a_lost_node(desired, result):
     lost["metadata"]["name"] += "x"
     condition(lost, "Ready")["status"] = "False"
     snapshot.objects.append(lost)
-    assert rollout(snapshot, "orders", TIMEOUT).result == result
+    run = rollout(snapshot, "orders", TIMEOUT)
+    assert run.result == result
+    assert ("No node fits" in run.notes) == (desired == 0)
 
 
 @pytest.mark.parametrize(("outage_ends", "status"), [(100, 1), (1000, 2)])

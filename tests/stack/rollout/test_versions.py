@@ -86,7 +86,7 @@ def test_the_faults_of_the_old_version():
     run = rollout(
         shop.snapshot, "--timeout=200s", manifests=manifests, script=retrying(shop.snapshot)
     )
-    assert run.result == "timeout"
+    assert (run.result, run.kinds) == ("timeout", ["starting"])
 
 
 @pytest.mark.parametrize("has_others", [False, True])

@@ -18,8 +18,6 @@ from service_precheck.stack.why.reading.containers import containers_of
 
 from .decision import Evidence, Suspect
 from .look import Look
-from .release import Stage
-from .states.status import State
 
 
 def evidence_in(look: Look) -> Evidence:
@@ -40,7 +38,7 @@ def evidence_in(look: Look) -> Evidence:
         starting=frozenset(waiting - held),
         pods_up=look.pods_up,
         has_starting_sibling=has_starting_sibling,
-        is_stale=_is_stale(look),
+        is_stale=any(workload.has_stale_status for workload in look.workloads),
         is_hook_running=any(_is_running(look.cluster, hook) for hook in look.hooks),
     )
 
@@ -53,14 +51,6 @@ def _is_running(cluster: Cluster, hook: Workload) -> bool:
         if pod.is_active and (is_new or any(item.running_since for item in own)):
             return True
     return False
-
-
-def _is_stale(look: Look) -> bool:
-    # The rest of a file may be the fix. A deployer that we run applies it within moments.
-    states = (status.state for status in look.statuses.values())
-    if look.release.stage is Stage.DONE and State.NOT_APPLIED in states:
-        return True
-    return any(workload.has_stale_status for workload in look.workloads)
 
 
 def _suspects(look: Look) -> dict[Hashable, Suspect]:

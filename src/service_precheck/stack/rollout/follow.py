@@ -11,14 +11,13 @@ from service_precheck.core.errors import UsageError
 from service_precheck.stack.inputs.api import Api
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.why.answer.answer import Answer
-from service_precheck.stack.why.search.walk import only_broken
 from service_precheck.system import clock
 
 from .changes import Changes
 from .decision import Decision, Memory, decide
 from .evidence import evidence_in, is_past_deadline
 from .keeper import Keeper
-from .look import Look
+from .look import Look, at_failure
 from .looker import Looker
 from .release import Deployer, Release, Stage
 from .states.status import State
@@ -184,14 +183,13 @@ class Follower:
 
     def _after_failure(self, release: Release) -> Result | None:
         """Look once more, because a hook may have just failed. Later, a rollback would mislead."""
-        if release.members and not self._was_undoing:
+        if not release.members:
+            self._last = None
+        elif not self._was_undoing:
             self._was_undoing = True
             with suppress(UsageError):
-                look = self._looker.look(release)
-                has_failed_hook = look.hooks and only_broken(look.explanations)
-                if has_failed_hook or not (self._last and self._last.explanations):
-                    self._last = look
-                    self._progress.update(self._elapsed, look)
+                self._last = at_failure(self._last, self._looker.look(release))
+                self._progress.update(self._elapsed, self._last)
         return self._result(Ending.HELM_FAILED) if release.stage is Stage.FAILED else None
 
     def _result(self, ending: Ending) -> Result:

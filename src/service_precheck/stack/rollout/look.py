@@ -1,7 +1,7 @@
 """The result of one look at the cluster: the objects that are down, and their causes."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 
 from service_precheck.stack.model.api.meta import Reference
@@ -76,19 +76,17 @@ class Look:
         """What does not hold the release, but may matter."""
         notes = [note for status in self.statuses.values() for note in status.notes]
         servers = [item for item in self.workloads if item.lifetime is Lifetime.ENDLESS]
-        pods = [pod for server in servers for pod in self.cluster.stack.pods_of(server)]
+        pods = [pod for server in servers for pod in self.cluster.current_pods(server)]
         if pods and not self.down and all(pod.created < self.began for pod in pods):
             notes.append(_NO_NEW_POD)
         return [self.release.redactor.redact(note) for note in dict.fromkeys(notes)]
 
     def answer(self) -> Answer:
-        """Return `why`'s full answer about the release. This may need further requests."""
+        """Return the causes as an answer of `why`. Its notes may need further requests."""
         cluster = self.cluster
-        is_stuck = any(not cluster.is_up(item) for item in self.workloads if item in self.down)
-        answer = about_workloads(cluster, self.workloads if is_stuck else [])
-        found = [redacted(item, self.release) for item in answer.explanations]
-        known = {item.cause for item in found}
-        explanations = [item for item in self.explanations if item.cause not in known] + found
+        stuck = [item for item in self.workloads if item in self.down and not cluster.is_up(item)]
+        answer = about_workloads(cluster, stuck)
+        notes = answer.notes if stuck else cluster.requests.notes()
         # The headline names the routes separately.
         down = [item for item in self.down if not isinstance(item, ROUTES)]
         workloads = (
@@ -102,9 +100,40 @@ class Look:
             resources=resources,
             down=tuple(down),
             ready_pods=tuple(ready_pods.get(item, 0) for item in down),
-            explanations=tuple(only_broken(explanations) or explanations),
-            notes=answer.notes if is_stuck else tuple(cluster.requests.notes()),
+            explanations=tuple(only_broken(self.explanations) or self.explanations),
+            notes=tuple(map(self.release.redactor.redact, notes)),
         )
+
+    def limited_to(self, chosen: Collection[Reference]) -> Look:
+        """Return the look in which only some objects hold the release."""
+        statuses = {
+            item: status if item in chosen else replace(status, steps=())
+            for item, status in self.statuses.items()
+        }
+        own = [e for e in self.explanations if any(s.subject.reference in chosen for s in e.steps)]
+        return replace(self, statuses=statuses, explanations=own)
+
+
+def at_failure(last: Look | None, new: Look) -> Look:
+    """Return the look that explains a deployer's failure. The new one may show its rollback."""
+    hooks = new.limited_to(new.release.hooks)
+    if broken := only_broken(hooks.explanations):
+        return replace(hooks, explanations=[_with_last_log(item, last) for item in broken])
+    if last and only_broken(last.explanations):
+        return last
+    if only_broken(new.explanations):
+        return new
+    # A slow start explains a timeout, but only if it is not over.
+    return last.limited_to([i for i, own in new.statuses.items() if own.steps]) if last else hooks
+
+
+def _with_last_log(item: Explanation, last: Look | None) -> Explanation:
+    """At its deadline, a Job deletes its running pod. The look before has the end of that log."""
+    if last is None or any(step.caption and step.quotes for step in item.steps):
+        return item
+    earlier = (step for other in last.explanations for step in other.steps if step.caption)
+    own = [replace(s, to=item.cause) for s in earlier if s.subject == item.steps[-1].subject]
+    return replace(item, steps=(*own, *item.steps))
 
 
 def redacted(item: Explanation, release: Release) -> Explanation:

@@ -12,6 +12,7 @@ from service_precheck.stack.model.objects.pods import Claim, Pod
 from service_precheck.stack.model.objects.routers import Ingress
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
+from service_precheck.stack.why.answer.steps import Diagnosis, Step
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.search.walk import Walk, find_causes
@@ -68,7 +69,9 @@ class Looker:
         replacement = self._replacement(release, live)
         look = Look(cluster, release, found, explanations, pods_up, began, replacement)
         self._remember(look, members)
-        return look
+        # The rest of a file may be the fix for all other causes.
+        later = [i for i, own in found.items() if own.state is State.NOT_APPLIED and own.steps]
+        return look.limited_to(later) if later else look
 
     def _cluster(self, release: Release) -> Cluster:
         own = release.workloads or [member.reference for member in release.members[:1]]
@@ -103,7 +106,10 @@ class Looker:
             return up(hook)
         if isinstance(hook, Pod) and scene.cluster.is_up(hook):
             return scene.starting(hook, f"the hook {hook.name} is running", "has not ended yet")
-        return self._own_status(scene, hook)
+        status = self._own_status(scene, hook)
+        if hook.has_failed and "hook-failed" in hook.annotations.get(f"{HOOK}-delete-policy", ""):
+            return replace(status, steps=[_without_log(scene, step) for step in status.steps])
+        return status
 
     def _status_meanwhile(self, scene: Scene, item: Object | Reference) -> Status:
         """Return a status while the deployer works. An old version's faults are not its own."""
@@ -147,6 +153,14 @@ class Looker:
         # Until everything is applied, the last change may be that of an earlier release.
         if all(status.state is not State.NOT_APPLIED for status in look.statuses.values()):
             self._began = look.began
+
+
+def _without_log(scene: Scene, step: Step) -> Step:
+    if not isinstance(step.to, Diagnosis):
+        return step
+    command = scene.cluster.command(step.subject.reference.namespace, "get events")
+    advice = "Helm deletes this hook; to keep its log, remove hook-failed from its delete policy"
+    return replace(step, to=replace(step.to, command=command, advice=advice))
 
 
 def _has_begun(member: Member, release: Release, live: Live) -> bool:

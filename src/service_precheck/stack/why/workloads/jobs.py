@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from service_precheck.stack.model.api.meta import Condition
+from service_precheck.stack.model.objects.base import HOOK
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
@@ -91,6 +92,8 @@ class JobAttempts:
             return self._cause("keeps failing")
         if ARGO_HOOK in self._job.annotations:
             return self._cause("has failed", "then fix the cause, and sync again")
+        if HOOK in self._job.annotations:
+            return self._cause("has failed", "then fix the cause, and run Helm again")
         return self._cause(
             "has failed and will not be retried", "then fix the cause, and recreate the job"
         )

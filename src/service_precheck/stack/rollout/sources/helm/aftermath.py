@@ -3,13 +3,18 @@
 If a hook succeeds during the rollback, Helm applies the new version, but records a rollback.
 """
 
-from collections import defaultdict
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
 from service_precheck.stack.inputs.requests import Source
+from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.configs import ConfigMap
+from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.rollout.release import Release
 from service_precheck.stack.rollout.states.live import live_objects
+from service_precheck.stack.why.answer.steps import is_job
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
@@ -33,31 +38,38 @@ def aftermath(source: Source, helm: Helm, queries: Queries, name: str) -> Afterm
     if history == helm.earlier and not helm.number:
         return Aftermath(["Helm has created no revision."])
     result = Aftermath([_last_entry(history)])
-    # Never advise to undo somebody else's revision. Ours is not pending after Helm's end.
-    later = (item for item in history if item.number >= helm.number and not item.is_rollback)
-    if not helm.number or any(r.number > helm.number or "pending" in r.status for r in later):
+    # Never advise to undo somebody else's revision.
+    if not helm.number or any(r.number > helm.number and not r.is_rollback for r in history):
         return result
     release = helm.known
     cluster = Cluster(source, release.namespace, logs=False)
     live = live_objects(cluster, [member.reference for member in release.members])
     if helm.stable and release.previous:
-        names: dict[bool | None, list[str]] = defaultdict(list)
-        for item in (member.manifest for member in release.members):
-            if item and item.reference in live:
-                is_new = _is_new(live[item.reference], item, release.previous.get(item.reference))
-                names[is_new].append(str(item))
-        new, old = names[True], names[False]
+        new, old = _by_version(release, release.previous, live)
         result.sentences.append(_versions(new, old, helm.number, helm.stable))
         if new or not (old or any(item.is_rollback for item in history[-1:])):
             result.command = cluster.helm_command(
                 release.namespace, f"rollback {name} {helm.stable}"
             )
             result.advice = "to return to the previous version"
-    for hook in only(Workload, map(live.get, release.hooks)):
+    workloads = only(Workload, live.values())
+    if history and history[-1].is_rollback:
+        result.sentences += _stuck_pods(cluster, workloads)
+    for hook in (item for item in workloads if item.reference in release.hooks):
         # A Job may be between two attempts.
         if not (hook.has_succeeded or hook.has_failed or hook.metadata.deletion_timestamp):
             result.sentences.append(f"The hook {hook} is still running, and may yet succeed.")
     return result
+
+
+def _stuck_pods(cluster: Cluster, workloads: list[Workload]) -> Iterator[str]:
+    """A StatefulSet replaces a pod only after it has become ready, even in a rollback."""
+    for pod in (
+        pod for item in workloads if item.is_ordered for pod in cluster.stack.pods_of(item)
+    ):
+        if pod.is_active and not pod.ready_since and not cluster.has_new_template(pod):
+            delete = cluster.command(pod.namespace, f"delete {pod}")
+            yield f"{pod.name} keeps the failed version until you run {delete}"
 
 
 def _last_entry(history: list[Revision]) -> str:
@@ -66,19 +78,36 @@ def _last_entry(history: list[Revision]) -> str:
     last = history[-1]
     if last.restores and last.status == "deployed":
         return f"Helm reports that it has rolled back to revision {last.restores}."
+    if last.is_rollback and last.status == "failed":
+        return f"Helm's rollback, revision {last.number}, has failed."
     return f"Helm lists revision {last.number} as {last.status}."
 
 
-def _is_new(live: Object | None, new: Object, old: Object | None) -> bool | None:
-    """Return whether an object has more of the new values than of the old, or None for a tie."""
-    if old is None:
-        return live is not None
-    if live is None:
-        return None
-    added, removed = new.scalars - old.scalars, old.scalars - new.scalars
-    for_new = len(added & live.scalars) + len(removed - live.scalars)
-    for_old = len(added) + len(removed) - for_new
-    return None if for_new == for_old else for_new > for_old
+def _by_version(
+    release: Release, previous: Stack, live: Mapping[Reference, Object | None]
+) -> tuple[list[str], list[str]]:
+    """Return the objects that have the new version, and those that have the previous one."""
+    new: list[str] = []
+    old: list[str] = []
+    perhaps_new = []
+    for wanted in (member.manifest for member in release.members):
+        if wanted is None or wanted.reference not in live:
+            continue
+        item, before = live[wanted.reference], previous.get(wanted.reference)
+        if item is None:
+            # Kubernetes may have deleted a Job after its end.
+            old += [] if before or is_job(wanted) else [str(wanted)]
+        elif before is None:
+            perhaps_new.append(str(item))
+        else:
+            # Only an absent value proves something. A present one may be a default.
+            added, removed = wanted.scalars - before.scalars, before.scalars - wanted.scalars
+            lead = len(removed - item.scalars) - len(added - item.scalars)
+            if lead:
+                (new if lead > 0 else old).append(str(item))
+            elif added and isinstance(item, Workload | ConfigMap):
+                perhaps_new.append(str(item))
+    return new or ([] if old else perhaps_new), old
 
 
 def _versions(new: list[str], old: list[str], number: int, stable: int) -> str:
@@ -90,4 +119,4 @@ def _versions(new: list[str], old: list[str], number: int, stable: int) -> str:
         return f"The cluster runs the new version, that of revision {number}."
     if old:
         return f"The cluster runs the previous version, that of revision {stable}."
-    return f"The workloads are the same in revisions {stable} and {number}."
+    return f"No object shows whether the cluster runs revision {stable} or {number}."

@@ -1,8 +1,9 @@
 """Find the revision that our Helm has created, and how far it has come."""
 
+from contextlib import suppress
 from dataclasses import replace
 
-from service_precheck.core.errors import invalid
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.stack.model.containers.known_secrets import redactor_for
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.stack import Stack
@@ -58,18 +59,25 @@ class Helm:
         if self._process.received:
             return Stage.INTERRUPTED
         if status:
+            with suppress(UsageError):
+                # Our Helm has failed at the lock of another one, whose revision we have followed.
+                if self._is_under_way(self._queries.history()):
+                    self.number, self.known = 0, Release(self.known.namespace)
             return Stage.FAILED
         history = self._queries.history()
         if not self._has_succeeded:
             self._find_revision(history)
         if status is None:
-            if any(item.number == self.number and item.status in _UNDER_WAY for item in history):
+            if self._is_under_way(history):
                 return Stage.WORKING
             return Stage.UNDOING if self.number else Stage.PREPARING
         if not self.number:
             raise invalid("Helm has ended without a new revision", "check helm history")
         self._has_succeeded = True
         return Stage.DONE if history and history[-1].number == self.number else Stage.REPLACED
+
+    def _is_under_way(self, history: list[Revision]) -> bool:
+        return any(item.number == self.number and item.status in _UNDER_WAY for item in history)
 
     def _find_revision(self, history: list[Revision]) -> None:
         """Another Helm may have finished a revision while ours was still loading its chart."""

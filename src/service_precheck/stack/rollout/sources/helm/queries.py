@@ -33,7 +33,9 @@ class Revision(msgspec.Struct, frozen=True):
     @property
     def is_rollback(self) -> bool:
         """True for a rollback, even if it has failed."""
-        return self.description.startswith("Rollback")
+        # Helm has these words for a failed installation, and for a rollback that has timed out.
+        has_timed_out = self.number > 1 and self.description.startswith('Release "')
+        return has_timed_out or self.description.startswith("Rollback")
 
 
 class Queries:
