@@ -1,11 +1,14 @@
 """The log has a line for each change, and the result is `why`'s answer."""
 
+import json
 import os
 import re
 import shlex
 
 import pytest
 
+from service_precheck.stack.inputs.manifests import objects_in
+from service_precheck.stack.model.containers.known_secrets import ReleaseSecrets
 from service_precheck.stack.why.answer.show import next_step
 from tests.stack.rollout.simulation import check_example, manifests_of, rollout
 from tests.stack.snapshot import Snapshot
@@ -71,6 +74,25 @@ def test_the_secrets_of_the_manifests():
     run = rollout(snapshot, "--timeout=1s", manifests=manifests)
     assert "bad input: ***" in run.stdout
     assert not any("get secret" in request for request in snapshot.requests)
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "text", "shown"),
+    [
+        ("app.yaml", "db:\n  password: Zx81kQpw77\n  pool: 5", "bad Zx81kQpw77", "bad ***"),
+        ("tls.key", "-----BEGIN\nMIIEvQIBADANBgkq\n-----END", "at MIIEvQIBADANBgkq", "at ***"),
+        ("password", "crocodile", "cannot parse crocodile", "cannot parse ***"),
+        ("user", "api-database-user", "there is no secret api-database", ""),
+        ("hook", "https://hooks.example.com/T0/B1", "https://api.example.com is down", ""),
+        ("key-file", "/etc/app/tls.key", "cannot read /etc/app/config.yaml", ""),
+        ("mode", "crashing", "it keeps crashing", ""),
+    ],
+)
+def test_what_a_secret_masks(key, value, text, shown):
+    """A file's lines count, too. A value that is not a password masks nothing that resembles it."""
+    secret = {"apiVersion": "v1", "kind": "Secret", "stringData": {key: value}}
+    secrets = ReleaseSecrets(objects_in(json.dumps(secret), "shop"))
+    assert secrets.redact(text) == (shown or text)
 
 
 def test_a_host_from_a_secret():

@@ -79,7 +79,7 @@ class Look:
         pods = [pod for server in servers for pod in self.cluster.current_pods(server)]
         if pods and not self.down and all(pod.created < self.began for pod in pods):
             notes.append(_NO_NEW_POD)
-        return [self.release.redactor.redact(note) for note in dict.fromkeys(notes)]
+        return [self.release.secrets.redact(note) for note in dict.fromkeys(notes)]
 
     def answer(self) -> Answer:
         """Return the causes as an answer of `why`. Its notes may need further requests."""
@@ -101,7 +101,7 @@ class Look:
             down=tuple(down),
             ready_pods=tuple(ready_pods.get(item, 0) for item in down),
             explanations=tuple(only_broken(self.explanations) or self.explanations),
-            notes=tuple(map(self.release.redactor.redact, notes)),
+            notes=tuple(map(self.release.secrets.redact, notes)),
         )
 
     def limited_to(self, chosen: Collection[Reference]) -> Look:
@@ -138,7 +138,7 @@ def _with_last_log(item: Explanation, last: Look | None) -> Explanation:
 
 def redacted(item: Explanation, release: Release) -> Explanation:
     """Return an explanation without the values of the release's Secrets, which a log may repeat."""
-    redact, cause = release.redactor.redact, item.cause
+    redact, cause = release.secrets.redact, item.cause
     steps = (
         replace(
             s, text=redact(s.text), target=redact(s.target), quotes=tuple(map(redact, s.quotes))

@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Protocol
 
-from service_precheck.core.redaction import Redactor
 from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.containers.known_secrets import ReleaseSecrets
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import workload_kind
@@ -51,7 +51,6 @@ class Release:
     ignored: the objects that are left out, each with the reason.
     began: the cluster's time at which the deployer started, if we have started it. Otherwise 0.
     previous: the manifests of the version before this one, if the deployer has them.
-    redactor: masks the values of its Secrets.
     """
 
     namespace: str
@@ -60,7 +59,7 @@ class Release:
     stage: Stage = Stage.DONE
     began: float = 0
     previous: Stack | None = None
-    redactor: Redactor = field(default_factory=lambda: Redactor((), ""))
+    secrets: ReleaseSecrets = field(default_factory=ReleaseSecrets)
 
     @property
     def workloads(self) -> list[Reference]:

@@ -1,7 +1,7 @@
-"""Mask the secrets that a pod's own spec contains, wherever a log or an event repeats them."""
+"""Mask the secrets in a pod's spec or a release's manifests, wherever a text repeats them."""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
 from itertools import chain, filterfalse, islice
 from urllib.parse import unquote
 
@@ -26,6 +26,7 @@ _NAMED = re.compile(
     r"""(?="(?P<double>[^"]*)"|'(?P<single>[^']*)'|(?P<plain>[^\s;&"']{1,512}))"""
 )
 _NAME = re.compile(r"[\w.-]+(:\d+)?")
+_WORD = re.compile(r"[a-z]+")
 # The group is the host. A user or a path may be a token.
 _URL_WITH_PASSWORD = re.compile(r"[\w+:]+://[\w.-]*+:[^\s?;,=]*@([\w.-]++)[\w:/.-]*+(?:\?[^@]*)?")
 # Such a value only shows where a secret is.
@@ -39,16 +40,34 @@ def without_known_secrets(text: str, workload: Workload) -> str:
     return _redactor(workload).redact(text)
 
 
-def redactor_for(manifests: Iterable[Object]) -> Redactor:
-    """Return a redactor for the values of the Secrets among some manifests."""
-    found: set[str] = set()
-    names: list[str] = []
-    for item in manifests:
-        names += (item.name, item.namespace)
-        for value in filter(None, item.reveal().values()) if isinstance(item, Secret) else ():
-            found.update((value[:MAX_TEXT_LENGTH], *_secrets_inside(value)))
-    secrets = [secret for secret in found if len(secret) > MAX_UNMASKED_LENGTH]
-    return Redactor(secrets, public=" ".join(names))
+class ReleaseSecrets:
+    """The values of the Secrets among some manifests. Some are only hosts or files."""
+
+    def __init__(self, manifests: Sequence[Object] = ()) -> None:
+        names = {name for item in manifests for name in (item.name, item.namespace)}
+        passwords: set[str] = set()
+        lines: set[str] = set()
+        for item in manifests:
+            if isinstance(item, Workload):
+                names.update(source.name for source in item.sources)
+            for key, value in item.reveal().items() if isinstance(item, Secret) else ():
+                text = (value or "")[:MAX_TEXT_LENGTH].strip()
+                passwords.update(_secrets_inside(text), _secrets_inside(text.replace(": ", "=")))
+                if is_probably_secret(key) and "\n" not in text and not _is_pointer(text):
+                    passwords.add(text)
+                lines.update(map(str.strip, text.splitlines()))
+        long = [secret for secret in passwords if len(secret) > MAX_UNMASKED_LENGTH]
+        self._redactor = Redactor(long, public=" ".join(names))
+        # The others count only as a whole. A plain word may be one of ours.
+        own = (line for line in lines - names if len(line) > MAX_UNMASKED_LENGTH)
+        self._lines = sorted(filterfalse(_WORD.fullmatch, own), key=len, reverse=True)
+
+    def redact(self, text: str) -> str:
+        """Return a text with `***` for each value."""
+        for line in self._lines:
+            if line in text:
+                text = re.sub(rf"(?<![\w-]){re.escape(line)}(?![\w-])", "***", text)
+        return self._redactor.redact(text)
 
 
 @once_per_instance

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from service_precheck.kubernetes.kinds import built_in
-from service_precheck.stack.model.containers.known_secrets import redactor_for
+from service_precheck.stack.model.containers.known_secrets import ReleaseSecrets
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.configs import ConfigMap
 from service_precheck.stack.model.objects.networking import Service
@@ -30,7 +30,7 @@ def described_by(manifests: Sequence[Object], namespace: str) -> Release:
             ignored[item.reference] = reason
         else:
             members[item.reference] = Member(item.reference, item)
-    return Release(namespace, tuple(members.values()), ignored, redactor=redactor_for(manifests))
+    return Release(namespace, tuple(members.values()), ignored, secrets=ReleaseSecrets(manifests))
 
 
 def reason_to_ignore(item: Object) -> str:

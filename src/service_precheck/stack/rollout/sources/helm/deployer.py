@@ -4,7 +4,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from service_precheck.core.errors import UsageError, invalid
-from service_precheck.stack.model.containers.known_secrets import redactor_for
+from service_precheck.stack.model.containers.known_secrets import ReleaseSecrets
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.rollout.release import Hook, Member, Release, Stage
@@ -60,8 +60,9 @@ class Helm:
             return Stage.INTERRUPTED
         if status:
             with suppress(UsageError):
+                self._find_revision(history := self._queries.history())
                 # Our Helm has failed at the lock of another one, whose revision we have followed.
-                if self._is_under_way(self._queries.history()):
+                if self._is_under_way(history):
                     self.number, self.known = 0, Release(self.known.namespace)
             return Stage.FAILED
         history = self._queries.history()
@@ -97,7 +98,7 @@ class Helm:
             members=(*_hook_members(hooks, action), *release.members),
             began=self.known.began,
             previous=Stack(previous),
-            redactor=redactor_for((*manifests, *hooks, *previous)),
+            secrets=ReleaseSecrets((*manifests, *hooks, *previous)),
         )
 
 
