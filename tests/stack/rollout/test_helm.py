@@ -113,6 +113,17 @@ def test_values_that_the_cluster_fills_in():
     assert run.document["rollback"] is None
 
 
+def test_an_upgrade_that_only_removes_a_value():
+    """After the rollback, the value is back, but it may also be a default."""
+    helm = Helm(Shop())
+    helm.manifests[2] = helm.shop.manifests
+    del helm.manifests[2][0]["spec"]["template"]["spec"]["containers"][0]["ports"]
+    helm.on_signal = helm.add_rollback
+    run = helm.upgrade(lambda _: None, "--timeout=5s")
+    assert "new version" not in run.notes
+    assert run.document["rollback"] is None
+
+
 def test_a_hook_that_runs_into_its_deadline():
     """Kubernetes deletes its pod, so the answer quotes the log from the look before."""
     helm = Helm(Shop())
@@ -237,6 +248,40 @@ def test_old_pods_during_the_first_hook():
     run = helm.upgrade(script, "--timeout=100s")
     assert "crashing" not in run.log.partition(" 5:0")[0]
     assert helm.signalled_at > 300
+
+
+def test_old_pods_while_helm_applies_slowly():
+    """The manifest shows that Helm has yet to change them."""
+    helm = with_workload(Snapshot.of("crash-with-last-words"), "search")
+    helm.manifests[1][-1]["spec"]["replicas"] = 5
+    helm.upgrade(retrying(helm.shop.snapshot), "--timeout=300s")
+    assert helm.signalled_at >= 300
+
+
+def test_the_failed_job_of_an_earlier_release():
+    """Helm leaves it unchanged, and no rollback would repair it."""
+    shop = Shop()
+    shop.members.append(Snapshot.of("migration-failed").manifest("Job", "migrate"))
+    shop.members[-1]["metadata"]["creationTimestamp"] = shop.ago(DAY)
+    shop.snapshot.objects.append(shop.members[-1])
+    helm = Helm(shop)
+    run = helm.upgrade(lambda elapsed: elapsed > 100 and helm.end(0))
+    assert run.status == 0
+    assert "job/migrate has not succeeded" in run.notes
+
+
+def test_helm_fails_before_the_first_look():
+    """It may have applied a part. The API server drops zeros, and writes quantities its own way."""
+    helm = Helm(Shop())
+    helm.manifests[2] = helm.shop.manifests
+    for deployment, cpu in ((helm.manifests[2][0], 0.5), (helm.shop.deployment, "500m")):
+        deployment["spec"]["template"]["spec"]["containers"][0]["resources"] = {
+            "limits": {"cpu": cpu}
+        }
+    helm.manifests[2][0]["spec"]["minReadySeconds"] = 0
+    run = helm.upgrade(lambda _: helm.end(1))
+    assert "runs the new version" in run.notes
+    assert run.document["rollback"] == "helm rollback shop 1 -n shop"
 
 
 def test_an_unchanged_workload_that_crashes():

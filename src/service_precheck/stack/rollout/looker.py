@@ -12,7 +12,7 @@ from service_precheck.stack.model.objects.pods import Claim, Pod
 from service_precheck.stack.model.objects.routers import Ingress
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
-from service_precheck.stack.why.answer.steps import Diagnosis, Step
+from service_precheck.stack.why.answer.steps import Diagnosis, Step, is_job
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.search.walk import Walk, find_causes
@@ -43,6 +43,7 @@ class Looker:
         self._runs = Runs()
         # The members that the cluster has had in the release's version.
         self._matched: set[Reference] = set()
+        # Without our own deployer, the objects' times show when the release began.
         self._began = 0.0
         self._applying_since = math.inf
 
@@ -88,8 +89,10 @@ class Looker:
         item = live[reference]
         if member.hook and isinstance(item, Workload):
             return self._hook_status(scene, release, item)
+        if release.has_own_deployer and isinstance(item, Workload) and _is_left_over(item, release):
+            return up(item, f"{item} has not succeeded, but is older than the release.")
         if release.stage is not Stage.DONE:
-            return self._status_meanwhile(scene, item or reference)
+            return self._status_meanwhile(scene, member, item)
         if item is None:
             was_applied = (
                 reference in self._matched or release.has_own_deployer or not member.manifest
@@ -111,14 +114,16 @@ class Looker:
             return replace(status, steps=[_without_log(scene, step) for step in status.steps])
         return status
 
-    def _status_meanwhile(self, scene: Scene, item: Object | Reference) -> Status:
+    def _status_meanwhile(self, scene: Scene, member: Member, item: Object | None) -> Status:
         """Return a status while the deployer works. An old version's faults are not its own."""
-        if isinstance(item, Object) and self._applying_since <= scene.cluster.now:
+        if item and member.manifest and self._applying_since <= scene.cluster.now:
             status = self._own_status(scene, item)
             is_late = scene.cluster.now >= self._applying_since + _APPLYING_SECONDS
-            if item.last_applied >= scene.began or is_late or status.state is State.UP:
+            before = scene.previous.get(item.reference) if scene.previous else None
+            stays = is_late and before is not None and before.scalars == member.manifest.scalars
+            if item.last_applied >= scene.began or stays or status.state is State.UP:
                 return status
-        return Status(State.NOT_APPLIED, item)
+        return Status(State.NOT_APPLIED, item or member.reference)
 
     def _own_status(self, scene: Scene, item: Object) -> Status:
         match item:
@@ -161,6 +166,12 @@ def _without_log(scene: Scene, step: Step) -> Step:
     command = scene.cluster.command(step.subject.reference.namespace, "get events")
     advice = "Helm deletes this hook; to keep its log, remove hook-failed from its delete policy"
     return replace(step, to=replace(step.to, command=command, advice=advice))
+
+
+def _is_left_over(item: Workload, release: Release) -> bool:
+    """Return True for an earlier release's Job or failed pod. No rollback would repair it."""
+    is_unfinished = item.has_failed or (is_job(item) and not item.has_succeeded)
+    return is_unfinished and item.created < release.began
 
 
 def _has_begun(member: Member, release: Release, live: Live) -> bool:

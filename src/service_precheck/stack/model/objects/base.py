@@ -179,10 +179,10 @@ class Object:
         return custom_resources.is_paused(self._document.manifest)
 
     @cached_property
-    def scalars(self) -> frozenset[tuple[str, ...]]:
-        """The path and the text of each value in `spec` and `data`, to compare two versions."""
+    def scalars(self) -> Mapping[tuple[str, ...], str]:
+        """The text of each value in `spec` and `data` by its path, to compare two versions."""
         manifest = self._document.manifest
-        return frozenset(_scalars({name: manifest.get(name) for name in ("spec", "data")}))
+        return dict(_scalars({name: manifest.get(name) for name in ("spec", "data")}))
 
     def verdict_for(self, spec: Spec) -> Verdict:
         """Return the verdict of a `kube:` target that may name conditions or fields."""
@@ -191,7 +191,7 @@ class Object:
         return compare_fields(self._document.manifest, spec.conditions, spec.paths, hidden=False)
 
 
-def _scalars(value: object, *path: str) -> Iterator[tuple[str, ...]]:
+def _scalars(value: object, *path: str) -> Iterator[tuple[tuple[str, ...], str]]:
     if isinstance(value, dict):
         for key, item in value.items():
             yield from _scalars(item, *path, str(key))
@@ -200,5 +200,6 @@ def _scalars(value: object, *path: str) -> Iterator[tuple[str, ...]]:
         for index, item in enumerate(value):
             name = item.get("name", index) if isinstance(item, dict) else index
             yield from _scalars(item, *path, str(name))
-    elif value is not None:
-        yield (*path, str(value))
+    elif value:
+        # The API server drops most values that are zero, false or empty.
+        yield path, str(value)

@@ -37,7 +37,7 @@ def aftermath(source: Source, helm: Helm, queries: Queries, name: str) -> Afterm
     history = queries.history()
     if history == helm.earlier and not helm.number:
         return Aftermath(["Helm has created no revision."])
-    result = Aftermath([_last_entry(history)])
+    result = Aftermath([_last_entry(history, helm.number)])
     # Never advise to undo somebody else's revision.
     if not helm.number or any(r.number > helm.number and not r.is_rollback for r in history):
         return result
@@ -72,13 +72,13 @@ def _stuck_pods(cluster: Cluster, workloads: list[Workload]) -> Iterator[str]:
             yield f"{pod.name} keeps the failed version until you run {delete}"
 
 
-def _last_entry(history: list[Revision]) -> str:
+def _last_entry(history: list[Revision], own: int) -> str:
     if not history:
         return "Helm has uninstalled the release."
     last = history[-1]
     if last.restores and last.status == "deployed":
         return f"Helm reports that it has rolled back to revision {last.restores}."
-    if last.is_rollback and last.status == "failed":
+    if last.is_rollback and last.status == "failed" and last.number != own:
         return f"Helm's rollback, revision {last.number}, has failed."
     return f"Helm lists revision {last.number} as {last.status}."
 
@@ -99,15 +99,25 @@ def _by_version(
             old += [] if before or is_job(wanted) else [str(wanted)]
         elif before is None:
             perhaps_new.append(str(item))
-        else:
-            # Only an absent value proves something. A present one may be a default.
-            added, removed = wanted.scalars - before.scalars, before.scalars - wanted.scalars
-            lead = len(removed - item.scalars) - len(added - item.scalars)
-            if lead:
-                (new if lead > 0 else old).append(str(item))
-            elif added and isinstance(item, Workload | ConfigMap):
-                perhaps_new.append(str(item))
+        elif lead := _lead(item, wanted, before):
+            (new if lead > 0 else old).append(str(item))
+        elif (
+            isinstance(item, Workload | ConfigMap) and wanted.scalars.keys() - before.scalars.keys()
+        ):
+            perhaps_new.append(str(item))
     return new or ([] if old else perhaps_new), old
+
+
+def _lead(live: Object, new: Object, old: Object) -> int:
+    """Return how many more of an object's values are new than old."""
+    lead = 0
+    for path in new.scalars.keys() | old.scalars.keys():
+        value = live.scalars.get(path)
+        # A value that only one version has may also be a default.
+        is_new = value == new.scalars.get(path) and path in old.scalars
+        is_old = value == old.scalars.get(path) and path in new.scalars
+        lead += is_new - is_old
+    return lead
 
 
 def _versions(new: list[str], old: list[str], number: int, stable: int) -> str:
