@@ -225,6 +225,15 @@ def test_a_failed_hook_besides_the_rollback():
     assert why["causes"][0]["command"] == "kubectl get events"
 
 
+def test_an_object_that_a_hook_has_deleted():
+    """It may have served its purpose."""
+    helm = Helm(Shop())
+    helm.shop.snapshot.objects.remove(helm.shop.add("ConfigMap", "seed"))
+    run = helm.upgrade(lambda _: helm.end(0))
+    assert run.status == 0
+    assert "configmap/seed has been deleted" in run.notes
+
+
 def test_a_neighbour():
     """Its fault never touches our release."""
     helm = with_workload(Snapshot.of("crash-with-last-words"), "search")

@@ -49,7 +49,7 @@ def last_lines(aftermath: Aftermath, columns: int) -> Iterator[str]:
         yield from show.paragraph(sentence, columns)
     if aftermath.command:
         yield ""
-        yield from show.next_step(aftermath.command, aftermath.advice, columns)
+        yield from show.next_step(aftermath.command, "to return to the previous version", columns)
 
 
 def as_json(result: Result, aftermath: Aftermath | None) -> str:

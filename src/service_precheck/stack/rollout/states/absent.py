@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.stack.rollout.keeper import end_in, job_events
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
@@ -33,6 +34,9 @@ def absent_status(scene: Scene, item: Reference, *, was_applied: bool) -> Status
     if not was_applied:
         status = scene.starting(item, f"{name} does not exist yet", "is not applied")
         return replace(status, state=State.NOT_APPLIED)
+    if not workload_kind(item):
+        # An operator or a hook may remove an object that has served its purpose.
+        return up(item, f"{item} has been deleted.")
     cause = Diagnosis(CauseKind.MISSING, f"{name} has been deleted", (item,), command)
     step = Step(Subject(item), "no longer exists", cause.with_reason(Reason.MISSING))
     return Status(State.NOT_UP, item, [step])

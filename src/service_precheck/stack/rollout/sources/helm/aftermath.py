@@ -5,6 +5,7 @@ If a hook succeeds during the rollback, Helm applies the new version, but record
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import chain
 
 from service_precheck.stack.inputs.requests import Source
 from service_precheck.stack.model.api.meta import Reference
@@ -25,11 +26,10 @@ from .queries import Queries, Revision
 
 @dataclass
 class Aftermath:
-    """Some sentences, and the next command with its advice, or ""."""
+    """Some sentences, and the command that rolls back, or "" if none is needed."""
 
     sentences: list[str] = field(default_factory=list)
     command: str = ""
-    advice: str = ""
 
 
 def aftermath(source: Source, helm: Helm, queries: Queries, name: str) -> Aftermath:
@@ -48,10 +48,8 @@ def aftermath(source: Source, helm: Helm, queries: Queries, name: str) -> Afterm
         new, old = _by_version(release, release.previous, live)
         result.sentences.append(_versions(new, old, helm.number, helm.stable))
         if new or not (old or any(item.is_rollback for item in history[-1:])):
-            result.command = cluster.helm_command(
-                release.namespace, f"rollback {name} {helm.stable}"
-            )
-            result.advice = "to return to the previous version"
+            words = f"rollback {name} {helm.stable}"
+            result.command = cluster.helm_command(release.namespace, words)
     workloads = only(Workload, live.values())
     if history and history[-1].is_rollback:
         result.sentences += _stuck_pods(cluster, workloads)
@@ -64,9 +62,8 @@ def aftermath(source: Source, helm: Helm, queries: Queries, name: str) -> Afterm
 
 def _stuck_pods(cluster: Cluster, workloads: list[Workload]) -> Iterator[str]:
     """A StatefulSet replaces a pod only after it has become ready, even in a rollback."""
-    for pod in (
-        pod for item in workloads if item.is_ordered for pod in cluster.stack.pods_of(item)
-    ):
+    ordered = (item for item in workloads if item.is_ordered)
+    for pod in chain.from_iterable(map(cluster.stack.pods_of, ordered)):
         if pod.is_active and not pod.ready_since and not cluster.has_new_template(pod):
             delete = cluster.command(pod.namespace, f"delete {pod}")
             yield f"{pod.name} keeps the failed version until you run {delete}"
@@ -101,9 +98,7 @@ def _by_version(
             perhaps_new.append(str(item))
         elif lead := _lead(item, wanted, before):
             (new if lead > 0 else old).append(str(item))
-        elif (
-            isinstance(item, Workload | ConfigMap) and wanted.scalars.keys() - before.scalars.keys()
-        ):
+        elif set(wanted.scalars) - set(before.scalars) and isinstance(item, Workload | ConfigMap):
             perhaps_new.append(str(item))
     return new or ([] if old else perhaps_new), old
 
@@ -122,9 +117,7 @@ def _lead(live: Object, new: Object, old: Object) -> int:
 
 def _versions(new: list[str], old: list[str], number: int, stable: int) -> str:
     if new and old:
-        return (
-            f"The cluster has revision {number} of {first_few(new)}, but not of {first_few(old)}."
-        )
+        return f"Revision {number} is live for {first_few(new)}, but not for {first_few(old)}."
     if new:
         return f"The cluster runs the new version, that of revision {number}."
     if old:
