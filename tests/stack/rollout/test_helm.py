@@ -132,10 +132,12 @@ def test_a_hook_that_runs_into_its_deadline():
     job = add_hook(helm, source)
 
     def script(elapsed):
-        if elapsed > 20 and helm.status is None:
+        if elapsed > 20:
             failed = {"type": "Failed", "status": "True", "reason": "DeadlineExceeded"}
             job["status"] = {"conditions": [failed]}
-            helm.shop.snapshot.objects.remove(hook_pods(helm)[0])
+            for pod in hook_pods(helm):
+                helm.shop.snapshot.objects.remove(pod)
+        if elapsed > 55:
             helm.end(1)
 
     run = helm.upgrade(script)

@@ -24,6 +24,8 @@ from service_precheck.stack.why.answer.outlook import Outlook
 CONFIRMATION_SECONDS = 2
 # Between two crashes, a cause may be gone for a moment. After this many seconds, it is forgotten.
 MEMORY_SECONDS = 30
+# The kubelet retries some failures without a trace, so they count only this many seconds later.
+_SILENT_RETRY_SECONDS = 20
 # No other start can take these causes away.
 _INDEPENDENT = (Outlook.HOPELESS, Outlook.REFUSED)
 
@@ -162,7 +164,8 @@ def _decision(memory: Memory, evidence: Evidence, grace: float) -> Decision:
             lasting.add(key)
     have_all_lasted = bool(lasting) and lasting == memory.clocks.keys()
     is_lasting = have_all_lasted or not lasting.isdisjoint(independent)
-    ends = (*independent.values(), *others.values())
+    ends = [*independent.values(), *others.values()]
+    ends += [end + _SILENT_RETRY_SECONDS for end in ends]
     return Decision(
         is_lasting and not evidence.is_hook_running,
         next_look=min((end for end in ends if end > evidence.now), default=math.inf),

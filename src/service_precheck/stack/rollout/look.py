@@ -9,6 +9,7 @@ from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Answer, Explanation
 from service_precheck.stack.why.answer.headline import ROUTES
+from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Named
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
@@ -117,8 +118,8 @@ class Look:
 def at_failure(last: Look | None, new: Look) -> Look:
     """Return the look that explains a deployer's failure. The new one may show its rollback."""
     hooks = new.limited_to(new.release.hooks)
-    if broken := only_broken(hooks.explanations):
-        return replace(hooks, explanations=[_with_last_log(item, last) for item in broken])
+    if only_broken(hooks.explanations):
+        return hooks
     if last and only_broken(last.explanations):
         return last
     if only_broken(new.explanations):
@@ -127,13 +128,14 @@ def at_failure(last: Look | None, new: Look) -> Look:
     return last.limited_to([i for i, own in new.statuses.items() if own.steps]) if last else hooks
 
 
-def _with_last_log(item: Explanation, last: Look | None) -> Explanation:
+def with_last_log(item: Explanation, earlier: list[Explanation]) -> Explanation:
     """At its deadline, a Job deletes its running pod. The look before has the end of that log."""
-    if last is None or any(step.caption and step.quotes for step in item.steps):
+    *waiters, last = item.steps
+    if item.cause.reason is not Reason.FAILED_JOB or last.caption:
         return item
-    earlier = (step for other in last.explanations for step in other.steps if step.caption)
-    own = [replace(s, to=item.cause) for s in earlier if s.subject == item.steps[-1].subject]
-    return replace(item, steps=(*own, *item.steps))
+    logs = (step for other in earlier for step in other.steps if step.caption and step.quotes)
+    own = [replace(step, to=item.cause) for step in logs if step.subject == last.subject]
+    return replace(item, steps=(*waiters, *own[:1], last))
 
 
 def redacted(item: Explanation, release: Release) -> Explanation:

@@ -12,13 +12,14 @@ from service_precheck.stack.model.objects.pods import Claim, Pod
 from service_precheck.stack.model.objects.routers import Ingress
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
+from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, is_job
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.search.walk import Walk, find_causes
 
 from .keeper import Keeper
-from .look import Look, redacted
+from .look import Look, redacted, with_last_log
 from .release import Hook, Member, Release, Stage
 from .states.absent import absent_status
 from .states.claims import claim_status
@@ -46,6 +47,7 @@ class Looker:
         # Without our own deployer, the objects' times show when the release began.
         self._began = 0.0
         self._applying_since = math.inf
+        self._causes: list[Explanation] = []
 
     def look(self, release: Release) -> Look:
         """Read the cluster. Raises UsageError."""
@@ -65,7 +67,8 @@ class Looker:
         found = cluster.settled(statuses)
         steps = [step for status in found.values() for step in status.steps]
         causes = find_causes(cluster, lambda _: steps) if steps else []
-        explanations = [redacted(item, release) for item in causes]
+        explanations = [with_last_log(redacted(item, release), self._causes) for item in causes]
+        self._causes = explanations
         pods_up = {item.reference: self._runs.count_up(cluster, item) for item in workloads}
         replacement = self._replacement(release, live)
         look = Look(cluster, release, found, explanations, pods_up, began, replacement)
