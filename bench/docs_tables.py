@@ -178,6 +178,29 @@ def rollout(samples: Samples) -> str:
     return table(("", *(f"`{name}`" for name in stop.samples)), lines)
 
 
+def helm(samples: Samples) -> str:
+    """Return the times and the errors of Helm, with and without `precheck rollout`."""
+    stop, accepted = samples.rows["helm/stop"], samples.rows["helm/accepted"]
+    ours, _ = stop.samples
+    count = len(accepted.samples[ours])
+    lines = [
+        compared("time until a broken upgrade is rolled back", stop),
+        [
+            f"{count} broken upgrades: accepted",
+            *best_in_bold(total([accepted], n) for n in stop.samples),
+        ],
+    ]
+    unnamed, lag = (
+        total([samples.rows["helm/unnamed"]], ours),
+        samples.rows["helm/lag"].figure(ours),
+    )
+    return (
+        f"{table(('', *(f'`{name}`' for name in stop.samples)), lines)}\n"
+        f"We name the right cause for {count - int(float(unnamed))} of them. "
+        f"A healthy upgrade takes {lag:.1f} s longer.\n"
+    )
+
+
 def rollout_cost(samples: Samples) -> str:
     """Return a paragraph about the delay of `precheck rollout`, and the cost of its wait."""
     lag, requests, cpu = (
@@ -250,6 +273,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "verdicts": verdicts,
     "costs": costs,
     "rollout": rollout,
+    "helm": helm,
     "migrations": migrations,
     "folders": folders,
     "new_node": new_node,

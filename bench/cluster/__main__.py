@@ -9,10 +9,11 @@ import sys
 from bench import session
 from tools.cluster import __main__ as run
 
-from . import large, migrations, new_node, rollout
+from . import helm, large, migrations, new_node, rollout
 
 MEASURES: dict[str, session.Measure] = {
     "rollout": rollout.measure,
+    "helm": helm.measure,
     "migrations": migrations.measure,
     "new-node": new_node.measure,
     "large": large.measure,
