@@ -92,7 +92,7 @@ def test_modules_load(bare: Environment) -> None:
     done = bare.run("python", "-c", IMPORT_ALL)
     assert done.status == 0, done.stderr
     assert set(done.stdout.split()) == {
-        *("cli.completion", "cli.stacks"),
+        *("cli.completion", "cli.rollout_run", "cli.stacks"),
         *("kubernetes.kubeconfig", "kubernetes.kubeconfig_fields", "formats.yaml"),
         *("report.display", "report.live", "report.table"),
         *("net.aws.chain", "protocols.mysql.rsa", "protocols.nats.nkeys", "protocols.sql.worker"),
