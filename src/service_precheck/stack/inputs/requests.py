@@ -72,6 +72,11 @@ class Reply:
         """True if the cluster does not have the requested kind."""
         return self.status == HTTPStatus.NOT_FOUND
 
+    @property
+    def log(self) -> str:
+        """The text of a log, or "". The kubelet sends a message in place of a removed one."""
+        return "" if self.output.startswith("unable to retrieve container logs") else self.output
+
     @cached_property
     def objects(self) -> list[Object]:
         """The objects in the pages. They need several times the memory, so they replace these."""

@@ -151,7 +151,7 @@ class Follower:
                 self._due = max(self._elapsed / 10, 0.5)
                 return self._result(Ending.TIMEOUT) if is_last else None
             case Stage.REPLACED:
-                return Result(Ending.REPLACED, self._elapsed, self._last)
+                return self._result(Ending.REPLACED)
         self._changes.watch(release)
         look = self._looker.look(release)
         if self._last is None or is_last:
@@ -194,8 +194,9 @@ class Follower:
 
     def _result(self, ending: Ending) -> Result:
         seconds, look = self._elapsed, self._last
-        has_answer = look and look.explanations and ending is not Ending.REPLACED
-        return Result(ending, seconds, look, look.answer() if look and has_answer else None)
+        if look and look.explanations and ending is not Ending.REPLACED:
+            return Result(ending, seconds, look, look.answer())
+        return Result(ending, seconds, look)
 
     def _pause(self, idle_pause: float, *, is_working: bool) -> None:
         """Wait until the next look."""

@@ -51,7 +51,7 @@ class Keeper:
     def send(self, request: Request) -> Reply:
         """Return the cluster's reply, with what it no longer has."""
         reply = self._source.send(request)
-        if isinstance(request, Log) and not _has_log(reply):
+        if isinstance(request, Log) and not reply.log:
             return self._logs.get(request, reply)
         if not isinstance(request, Listing) or request.kinds not in ("jobs", "pods") or reply.error:
             return reply
@@ -72,10 +72,6 @@ class Keeper:
             elif task.has_failed:
                 ended += (task, pod) if pod and pod.created >= task.created else (task,)
         return ended
-
-
-def _has_log(reply: Reply) -> bool:
-    return bool(reply.output) and not reply.output.startswith("unable to retrieve container logs")
 
 
 def job_events(job: Reference) -> Listing:

@@ -19,9 +19,11 @@ from .status import Scene, State, Status, up
 def custom_status(scene: Scene, item: Object) -> Status:
     """Return the status of a custom resource, or of a route."""
     if not item.has_status:
-        should_have_one = isinstance(item, CustomResource) and item.has_own_rule
-        notes = [f"{item} has no status. Check that its operator runs."] * should_have_one
-        return scene.first_moment(item, "status") or up(item, *notes)
+        if waiting := scene.first_moment(item, "status"):
+            return waiting
+        if isinstance(item, CustomResource) and item.has_own_rule:
+            return up(item, f"{item} has no status. Check that its operator runs.")
+        return up(item)
     objections = item.objections
     if not objections:
         return up(item)

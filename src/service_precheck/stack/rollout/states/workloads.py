@@ -35,8 +35,9 @@ class Runs:
             return up(workload, f"The update of {workload} is paused until its promotion.")
         time = self._up_at(cluster, workload)
         if time <= cluster.now:
-            fits_no_node = workload.status.desired_number_scheduled == 0
-            return up(workload, *[f"No node fits {workload}, so it has no pods."] * fits_no_node)
+            if workload.status.desired_number_scheduled == 0:
+                return up(workload, f"No node fits {workload}, so it has no pods.")
+            return up(workload)
         if not cluster.is_up(workload):
             return Status(State.NOT_UP, workload, scene.walk.from_topic([workload]), up_at=time)
         sentence = f"{cluster.called(workload)} is ready, but must keep running a little longer"

@@ -213,10 +213,7 @@ class Requests:
         reply = self._replies.ask(shared, spare=spare)
         if reply.error and reply is not LATER:
             reply = self._replies.ask(own, spare=spare)
-        # The kubelet sends this in place of a log that it has removed.
-        if reply.output.startswith("unable to retrieve container logs"):
-            return ""
-        return reply.output
+        return reply.log
 
     def notes(self) -> Iterator[str]:
         """Yield a sentence for each kind of information that the search has lacked."""
