@@ -9,7 +9,7 @@ is quick if nothing is missing.
 | `python`   | for the suite `newest`: the newest Python                                    |
 | `services` | databases, caches, message queues and migration tools                        |
 | `rust`     | sqlx, which no smoke test needs                                              |
-| `cluster`  | Kubernetes, containerd, Helm, kustomize and images                           |
+| `cluster`  | Kubernetes, containerd, Helm, kustomize, Flux, Argo CD and images            |
 | `go`       | the parts of `base` and `services` that take long to compile                 |
 | `image`    | registries and container tools, also for `make release-dry-run`              |
 | `docker`   | Docker, Compose, and the files of base images                                |
@@ -99,8 +99,6 @@ def operator() -> None:
 
 def policy() -> None:
     cluster()
-    debian.install(("git", "redis-server"))
-    conda.install(conda.POLICY)
     golang.kubernetes("kube-apiserver")
 
 

@@ -16,8 +16,8 @@ from harness.cluster.migrations.deployers import FluxDeployer, repository
 from harness.cluster.migrations.story import Releases, Step
 from harness.cluster.migrations.versions import FAILING, load_images
 from harness.cluster.policy import HARDENED
+from harness.cluster.repository import Repository
 from tools.cluster import services
-from tools.cluster.flux import Flux
 
 from .environment import WAIT4X_IMAGE, running_cluster, wait4x_archive
 
@@ -79,13 +79,13 @@ def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:
     """Yield two rows for each step. Each sample is the number of pods in one round: 0 or 1."""
     runs: dict[str, list[Releases]] = {variant: [] for variant in VARIANTS}
     wait4x = wait4x_archive(programs)
-    with running_cluster() as cluster, Flux(cluster.inside()) as flux:
+    with running_cluster() as cluster:
         cluster.load(services.archive())
         cluster.load(wait4x)
         load_images(cluster)
         for _ in range(1 if quick else ROUNDS):
             for variant in VARIANTS:
-                runs[variant].append(run_story(cluster, flux, variant))
+                runs[variant].append(run_story(cluster, variant))
     never = Goal(0, figure="max")
     for step in Step:
         early, blocked = {}, {}
@@ -97,14 +97,14 @@ def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:
         yield Row(f"migrations/blocked/{name}", "pods", blocked, never)
 
 
-def run_story(cluster: Cluster, flux: Flux, variant: str) -> Releases:
+def run_story(cluster: Cluster, variant: str) -> Releases:
     """Run the story in a new namespace, whose pods may read all its Jobs."""
     with Namespace(cluster, variant) as namespace:
         account = f"--serviceaccount={namespace.name}:default"
         namespace.kubectl("create", "role", "jobs", "--verb=list,watch", "--resource=jobs")
         namespace.kubectl("create", "rolebinding", "jobs", "--role=jobs", account)
         releases = Releases(
-            namespace, FluxDeployer(flux, namespace, VARIANTS[variant]), PATIENCE_SECONDS
+            namespace, FluxDeployer(Repository(namespace), VARIANTS[variant]), PATIENCE_SECONDS
         )
         for step in releases.run():
             print(f"  {variant}: {step.value}", file=sys.stderr, flush=True)

@@ -1,13 +1,8 @@
 """The Flux example.
 
 Flux applies a revision of a Git repository, and waits until all workloads are ready.
-
-The tests run Flux's kustomize-controller and helm-controller, but not its source-controller, which
-cannot be built from its Go module. Instead, the tests themselves serve an archive of each revision
-and chart, and write the status of the GitRepository or HelmChart.
 """
 
-import shutil
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -19,7 +14,6 @@ from harness.cluster.asking import why, why_as_viewer
 from harness.cluster.helpers import (
     EXAMPLES,
     IMAGES,
-    Cluster,
     Namespace,
     Object,
     gate_result,
@@ -40,35 +34,25 @@ from harness.cluster.policy import (
     repository_of,
     wait_for_policy,
 )
+from harness.cluster.repository import Repository
 from harness.cluster.workloads import LOGGED_IN, restrict, server, workload
 from harness.guides import ROOT, commands, guide, section
-from image.chart import chart_version
-from service_precheck.core.project import VERSION
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
 from tests.cluster.charts import story
 from tests.cluster.migrations.outcomes import assert_safe_releases
 from tests.cluster.outputs import wait_for_output
-from tools.cluster.flux import Flux, missing
+from tools.cluster import flux
 from tools.deploy import DEPLOY
 
 pytestmark = [pytest.mark.timeout(900)]
-
-
-@pytest.fixture(scope="module")
-def flux(cluster: Cluster) -> Iterator[Flux]:
-    """Run Flux's controllers during the tests in this file."""
-    if why := missing():
-        pytest.skip(why)
-    with Flux(cluster.inside()) as running:
-        yield running
 
 
 class Shop:
     """The Flux example in one namespace: its Kustomization, and the repository that Flux
     applies."""
 
-    def __init__(self, flux: Flux, namespace: Namespace) -> None:
-        self.flux, self.namespace = flux, namespace
+    def __init__(self, namespace: Namespace) -> None:
+        self.namespace, self.repository = namespace, Repository(namespace)
 
     def create(self, **spec: object) -> None:
         """Apply the example with this namespace and the test images.
@@ -77,6 +61,7 @@ class Shop:
         """
         text = (EXAMPLES / "flux" / "flux.yaml").read_text()
         source, kustomization = yaml.safe_load_all(text)
+        source["spec"]["url"] = self.repository.url
         swapped = [
             {"name": name, "newName": new.rpartition(":")[0], "newTag": new.rpartition(":")[2]}
             for name, new in IMAGES.items()
@@ -84,15 +69,13 @@ class Shop:
         kustomization["spec"] |= {"targetNamespace": self.namespace.name, "images": swapped, **spec}
         self.namespace.apply(source, kustomization)
 
-    def push(self, number: int, files: dict[str, str]) -> str:
+    def push(self, files: dict[str, str]) -> str:
         """Publish a new revision that consists of these files, and return the revision's name."""
-        revision = f"main@sha1:{number:040x}"
         named = {
             path: text.replace(".namespace", f".{self.namespace.name}")
             for path, text in files.items()
         }
-        self.flux.publish(self.namespace.name, "shop", revision, named)
-        return revision
+        return self.repository.publish(named)
 
     def ready(self) -> Object:
         """Return the Kustomization's `Ready` condition.
@@ -113,7 +96,7 @@ class Shop:
 
     def problems(self) -> str:
         """Return details for the message of a failed test, such as Flux's status and log."""
-        return f"{self.ready()}\n{self.namespace.problems()}\n{self.flux.log[-3000:]}"
+        return f"{self.ready()}\n{self.namespace.problems()}\n{flux.log(self.namespace.name)}"
 
     def delete(self) -> None:
         """Delete the releases. Flux then deletes everything that it has applied."""
@@ -122,9 +105,11 @@ class Shop:
 
 
 @pytest.fixture
-def shop(flux: Flux, namespace: Namespace) -> Iterator[Shop]:
+def shop(namespace: Namespace) -> Iterator[Shop]:
     """Return the Flux example with an empty repository, so that Flux has nothing to apply yet."""
-    made = Shop(flux, namespace)
+    if reason := flux.missing():
+        pytest.skip(reason)
+    made = Shop(namespace)
     yield made
     made.delete()
 
@@ -144,7 +129,7 @@ def test_revision_is_ready_with_all_its_workloads(shop: Shop) -> None:
     namespace = shop.namespace
     shop.create()
     first = files("mysql")
-    revision = shop.push(1, first)
+    revision = shop.push(first)
     seen = set()
 
     def is_applied() -> bool:
@@ -167,7 +152,7 @@ def test_revision_is_ready_with_all_its_workloads(shop: Shop) -> None:
     more = first["shop.yaml"].replace(
         known, known + '            - "http://cache.namespace.svc/ready"\n'
     )
-    revision = shop.push(2, first | {"cache.yaml": cache, "shop.yaml": more})
+    revision = shop.push(first | {"cache.yaml": cache, "shop.yaml": more})
     available = []
 
     def is_rolled_out() -> bool:
@@ -233,7 +218,7 @@ def test_missing_dependency(shop: Shop) -> None:
     """
     namespace = shop.namespace
     shop.create(timeout="30s", retryInterval="20s")
-    revision = shop.push(1, {"shop.yaml": WAITING})
+    revision = shop.push({"shop.yaml": WAITING})
     wait_for_output(namespace, "flux-progress", "get", "kustomization", "shop")
     wait_for_output(namespace, "flux-waits", "describe", "kustomization", "shop")
     wait_for_output(namespace, "flux-describe-waits", *DESCRIBE)
@@ -254,7 +239,7 @@ def test_missing_dependency_with_a_timeout(shop: Shop) -> None:
     namespace = shop.namespace
     shop.create(timeout="30s", retryInterval="20s")
     limited = WAITING.replace("[cache.", '["--timeout=3s", cache.')
-    shop.push(1, {"shop.yaml": limited})
+    shop.push({"shop.yaml": limited})
     # Flux reports the same condition as for a gate without `--timeout`.
     wait_for_output(namespace, "flux-waits", "describe", "kustomization", "shop")
     wait_for_output(namespace, "flux-describe-gave-up", *DESCRIBE)
@@ -275,7 +260,7 @@ def test_flux_waits_for_the_gate_job(shop: Shop) -> None:
     shop.create()
     # A name is ready without a pod, which saves time.
     job = files("gate-job")["gate.yaml"].replace("http://cache/ready", "cache")
-    revision = shop.push(1, {"gate.yaml": job})
+    revision = shop.push({"gate.yaml": job})
 
     def log() -> str:
         return namespace.kubectl("logs", "job/dependencies", check=False)
@@ -285,7 +270,7 @@ def test_flux_waits_for_the_gate_job(shop: Shop) -> None:
     namespace.apply(CACHE)
     until(lambda: shop.applied(revision), shop.problems)
     assert namespace.get("job", "dependencies")["status"]["succeeded"] == 1
-    revision = shop.push(2, {"gate.yaml": job.replace('"cache"', '"cache", "localhost"')})
+    revision = shop.push({"gate.yaml": job.replace('"cache"', '"cache", "localhost"')})
     until(lambda: shop.applied(revision), shop.problems)
     assert "both dependencies are ready" in log()
 
@@ -293,7 +278,7 @@ def test_flux_waits_for_the_gate_job(shop: Shop) -> None:
 @pytest.mark.usefixtures("services")
 def test_releases_with_migrations(shop: Shop) -> None:
     """With the guide's recipe for migrations, no pod starts early and no gate blocks a pod."""
-    assert_safe_releases(shop.namespace, FluxDeployer(shop.flux, shop.namespace))
+    assert_safe_releases(shop.namespace, FluxDeployer(shop.repository))
 
 
 def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
@@ -325,18 +310,18 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
     for name in ("shop", "apps"):
         wait_for_report(name, "ArtifactFailed")
     assert "gitrepository/shop" in str(why(home)["causes"])
-    shop.push(1, {"other/cache.yaml": yaml.safe_dump(CACHE)})
+    shop.push({"other/cache.yaml": yaml.safe_dump(CACHE)})
     wait_for_report("shop", "path not found")
     wait_for_report("apps", "DependencyNotReady")
     expect("ks/apps", "flux", "kustomization/shop", "path not found")
-    shop.push(2, {"base/kustomization.yaml": "resources: [absent.yaml]"})
+    shop.push({"base/kustomization.yaml": "resources: [absent.yaml]"})
     wait_for_report("shop", "absent.yaml")
     expect("cache", "flux", "kustomization/shop", "absent.yaml")
 
     home.create()
     teller = WAITING.replace("shop", "teller").replace(".namespace.svc", "")
     home.apply(yaml.safe_load(teller.replace("service-precheck", IMAGES["service-precheck"])))
-    shop.push(3, {"base/widget.yaml": yaml.safe_dump(new("Widget", "one", "a.test/v1"))})
+    shop.push({"base/widget.yaml": yaml.safe_dump(new("Widget", "one", "a.test/v1"))})
     wait_for_report("shop", "no matches for kind")
     log = "logs", "deployment/teller", "--container=precheck"
     until(lambda: " waiting: " in home.kubectl(*log, check=False), home.problems)
@@ -345,7 +330,7 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
     assert "kustomizations" in str(why_as_viewer(home)["notes"])
 
     cache = workload("Deployment", "cache", server(image="absent", imagePullPolicy="Never"))
-    shop.push(4, {"base/cache.yaml": yaml.safe_dump(cache)})
+    shop.push({"base/cache.yaml": yaml.safe_dump(cache)})
     home.wait_for_status("containerStatuses[0].state", "ErrImageNeverPull")
     expect("ks/apps", "image", "kustomization/shop", "deployment/cache", "absent")
     # This ends the health check, which would delay the deletion.
@@ -369,22 +354,22 @@ def test_the_component(shop: Shop) -> None:
     shop.create()
     pod = restricted_pod("sleep", "infinity")
 
-    def release(number: int, components: list[str]) -> Object:
+    def release(components: list[str]) -> Object:
         texts = story.files_in(DEPLOY, "component/*") | {
             "shop.yaml": yaml.safe_dump(labelled(pod)),
             "kustomization.yaml": f"resources: [shop.yaml]\ncomponents: {components}",
         }
-        revision = shop.push(number, texts)
+        revision = shop.push(texts)
         until(lambda: shop.applied(revision), shop.problems)
         return namespace.get("deployment", "shop")
 
     pod["spec"]["containers"][0]["env"] = [{"name": "OLD", "value": "1"}]
-    assert "OLD" in str(release(1, ["component"])["spec"]["template"]["spec"]["initContainers"])
+    assert "OLD" in str(release(["component"])["spec"]["template"]["spec"]["initContainers"])
     assert gate_result(namespace.pod("shop"))["exitCode"] == 0
     del pod["spec"]["containers"][0]["env"]
-    assert "OLD" not in str(release(2, ["component"])["spec"])
-    assert release(3, ["component"])["metadata"]["generation"] == 2
-    assert order(release(4, [])["spec"]["template"]) == []
+    assert "OLD" not in str(release(["component"])["spec"])
+    assert release(["component"])["metadata"]["generation"] == 2
+    assert order(release([])["spec"]["template"]) == []
 
 
 @pytest.mark.parametrize(
@@ -398,10 +383,8 @@ def test_the_guide_to_helm(
     """The shop does not restart. By default, a hook with the label gets a gate, too."""
     namespace = shop.namespace
     restrict(namespace)
-    page = section(guide("gitops"), "Flux")
+    page = section(guide("gitops"), "Gates with Flux")
     folder = repository_of(guide("gitops"), tmp_path)
-    # This chart is for Argo CD. The test packs all of `charts` as the shop's chart.
-    shutil.rmtree(folder / "charts/service-precheck")
     hook = labelled(restricted_pod("true"), "Job")
     hook["metadata"]["annotations"] = {"helm.sh/hook": "pre-install"}
     hook["spec"]["template"]["metadata"]["labels"] = {"app": "hook"}
@@ -411,14 +394,11 @@ def test_the_guide_to_helm(
     (folder / "charts/shop/templates/other.yaml").write_text(yaml.safe_dump(other))
     texts = story.files_in(folder)
     release = yaml.safe_load(texts["flux/shop.yaml"])
-    release["spec"]["chart"]["spec"]["sourceRef"]["namespace"] = namespace.name
+    release["spec"]["chart"]["spec"]["sourceRef"] |= {"namespace": namespace.name, "name": "shop"}
     if strategy:
         release["spec"]["postRenderStrategy"] = strategy
     shop.create(path="./flux")
-    revision = shop.push(1, texts | {"flux/shop.yaml": yaml.safe_dump(release)})
-    name = f"{namespace.name}-shop"
-    until(lambda: name in namespace.kubectl("get", "helmcharts", "-o=name"), shop.problems)
-    shop.flux.publish(namespace.name, name, "1.0.0", story.files_in(folder / "charts"), "helmchart")
+    revision = shop.push(texts | {"flux/shop.yaml": yaml.safe_dump(release)})
     start_database, rollout, logs = (words[3:] for words in commands(page) if words[0] == "kubectl")
     until(lambda: "[name-not-found]" in namespace.kubectl(*logs, check=False), shop.problems)
     # The database has no resource limits.
@@ -447,14 +427,14 @@ def test_the_chart_of_the_policy(shop: Shop) -> None:
     def status() -> str:
         return str(namespace.get("helmrelease", "gates").get("status"))
 
-    release(GATE_IMAGE)
-    name = f"{namespace.name}-gates"
-    until(lambda: name in namespace.kubectl("get", "helmcharts", "-o=name"), status)
+    origin = {"interval": "10m", "url": shop.repository.url, "ref": {"branch": "main"}}
+    namespace.apply(new("GitRepository", "shop", "source.toolkit.fluxcd.io/v1", spec=origin))
     texts = story.files_in(DEPLOY, "chart/**/*.*")
     # test_chart.py may install the policy at the same time.
     policy = "chart/templates/policy.yaml"
     texts[policy] = texts[policy].replace("ame: service-precheck\n", f"ame: {namespace.name}\n")
-    shop.flux.publish(namespace.name, name, chart_version(VERSION), texts, "helmchart")
+    shop.repository.publish(texts)
+    release(GATE_IMAGE)
     until(lambda: "InstallSucceeded" in status(), status)
     wait_for_policy(namespace, is_active=True)
 

@@ -34,6 +34,7 @@ from harness.cluster.policy import (
     through_component,
     why,
 )
+from harness.cluster.repository import tar_gz
 from harness.cluster.workloads import BUSYBOX, LOGGED_IN, RESTRICTED, follow_guide
 from harness.daemon import Daemon
 from harness.deploy import image_fields, with_component
@@ -57,7 +58,6 @@ from service_precheck.targets.app_image import APP_IMAGE
 from tests.cluster import webhook
 from tests.cluster.charts import story
 from tests.cluster.registration import registered
-from tools.cluster.flux import tar_gz
 from tools.cluster.settings import BIN, kubeconfig
 
 pytestmark = pytest.mark.timeout(900)

@@ -36,16 +36,8 @@ pytestmark = pytest.mark.timeout(900)
 
 
 @pytest.fixture(scope="module", autouse=True)
-def _argo_cd(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    for kind in ("Application", "AppProject"):
-        cluster.kubectl("apply", "--filename=-", stdin=json.dumps(argo_cd.definition(kind)))
-    cluster.kubectl("create", "namespace", "argocd")
-    until(lambda: "appprojects" in cluster.kubectl("api-resources", check=False), "Argo CD's kinds")
-    cluster.kubectl("apply", "--filename=-", stdin=argo_cd.SETTINGS)
-    with argo_cd.running(cluster.inside(), tmp_path_factory.mktemp("argo-cd")):
-        yield
-    cluster.kubectl("delete", "namespace", "argocd")
-    cluster.kubectl("delete", "crd", "applications.argoproj.io", "appprojects.argoproj.io")
+def _argo_cd(cluster: Cluster) -> None:
+    argo_cd.start()
 
 
 @pytest.fixture(autouse=True)

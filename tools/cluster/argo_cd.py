@@ -1,31 +1,29 @@
-"""Run Argo CD's application controller and repository server beside the cluster during a test.
+"""Run Argo CD's application controller and repository server beside the cluster.
 
 Argo CD's CLI contains its servers. It does not contain the definitions of its custom resources, so
 these have no schema here.
 """
 
-import os
-import subprocess
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
-from pathlib import Path
+import json
 from typing import Any
 
-from .settings import BIN, kubeconfig
+from . import beside, git_server
 
+API_SERVER = "127.0.0.1:8079"
+_REPO_SERVER = "--repo-server=127.0.0.1:8081"
+_KINDS = ("Application", "ApplicationSet", "AppProject")
 _REDIS = "--redis=127.0.0.1:6379"
 _SERVERS = {
     "redis": ("redis-server", "--bind", "127.0.0.1", "--save", ""),
     "argocd-repo-server": ("argocd", "--address=127.0.0.1", "--metrics-address=127.0.0.1", _REDIS),
-    "argocd-application-controller": (
-        "argocd",
-        "-n=argocd",
-        "--repo-server=127.0.0.1:8081",
-        _REDIS,
-    ),
+    "argocd-application-controller": ("argocd", "-n=argocd", _REPO_SERVER, _REDIS),
 }
 # The objects without which the controller does not start, or syncs nothing.
-SETTINGS = """
+_SETTINGS = """
+apiVersion: v1
+kind: Namespace
+metadata: {name: argocd}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: argocd-cm, namespace: argocd, labels: {app.kubernetes.io/part-of: argocd}}
@@ -45,8 +43,8 @@ spec:
 """
 
 
-def definition(kind: str) -> dict[str, Any]:
-    """Return the CustomResourceDefinition of `Application` or `AppProject`."""
+def _definition(kind: str) -> dict[str, Any]:
+    """Return the CustomResourceDefinition of a kind."""
     plural = f"{kind.lower()}s"
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     return {
@@ -62,24 +60,30 @@ def definition(kind: str) -> dict[str, Any]:
     }
 
 
-@contextmanager
-def running(inside: Sequence[str], folder: Path) -> Iterator[None]:
-    """Run the servers, with their logs in `folder`. `inside` enters the first node's network."""
+def start() -> None:
+    """Install Argo CD's kinds, and start its servers and the Git server, unless they run."""
+    git_server.start()
+    if beside.log_of("redis").exists():
+        return
+    beside.apply("\n---\n".join(json.dumps(_definition(kind)) for kind in _KINDS))
+    beside.apply(_SETTINGS)
+    for name, words in _SERVERS.items():
+        _start(name, *words)
+
+
+def start_api_server() -> None:
+    """Start the server that Argo CD's CLI needs, without a login. Call `start` first."""
+    host, _, port = API_SERVER.partition(":")
+    addresses = (f"--address={host}", f"--port={port}", f"--metrics-address={host}")
+    words = ("-n=argocd", "--insecure", "--disable-auth", _REPO_SERVER, _REDIS)
+    _start("argocd-server", "argocd", *addresses, *words)
+
+
+def _start(name: str, *words: str) -> None:
     env = {
-        "PATH": f"{BIN}:{os.environ['PATH']}",
-        "HOME": str(folder),
-        "TMPDIR": str(folder),
-        "KUBECONFIG": str(kubeconfig("admin")),
+        "ARGOCD_BINARY_NAME": name,
         "ARGOCD_FAKE_IN_CLUSTER": "true",
         "ARGOCD_GPG_ENABLED": "false",
-        "ARGOCD_PLUGINSOCKFILEPATH": str(folder),
+        "ARGOCD_PLUGINSOCKFILEPATH": str(beside.FOLDER),
     }
-    with ExitStack() as stack:
-        for name, words in _SERVERS.items():
-            log = stack.enter_context((folder / f"{name}.log").open("wb"))
-            command = [*inside, "setpriv", "--pdeathsig", "KILL", *words]
-            own = env | {"ARGOCD_BINARY_NAME": name}
-            server = subprocess.Popen(command, env=own, cwd=folder, stdout=log, stderr=log)
-            stack.enter_context(server)
-            stack.callback(server.kill)
-        yield
+    beside.start(name, *words, env=env)

@@ -32,6 +32,7 @@ SERVICES = {
     "seaweedfs=4.09=hfc2019e_0": ("weed",),
 }
 CLUSTER = {
+    "argocd-cli=3.4.3=ha770c72_0": ("argocd",),
     # The name `helm` belongs to Helm 3, so the tests use this one in its own folder.
     "kubernetes-helm=4.2.0=h519d9b9_0": (),
     "kubernetes-client=1.34.3=h6950dcc_0": ("kubectl",),
@@ -41,9 +42,6 @@ CLUSTER = {
         "kube-controller-manager",
         "kube-scheduler",
     ),
-}
-POLICY = {
-    "argocd-cli=3.4.3=ha770c72_0": ("argocd",),
 }
 HELM_4 = cache() / "kubernetes-helm-4.2.0-h519d9b9_0/bin/helm"
 MYSQL_8 = cache() / "mysql-server-8.0.33-he45e2b4_6/bin/mysqld"

@@ -92,10 +92,12 @@ CLUSTER = (
     "conntrack",
     "containernetworking-plugins",
     "ethtool",
+    "git",
     "mariadb-client-core",
     "maven",
     "mmdebstrap",
     "nftables",
+    "redis-server",
     "runc",
     "socat",
 )

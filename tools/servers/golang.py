@@ -39,7 +39,6 @@ FLUX = {
     "kustomize-controller": "v1.9.5",
     "source-controller": "v1.9.0",
 }
-FLUX_CONTROLLERS = ("kustomize-controller", "helm-controller")
 # Flux's custom resource definitions. The controllers watch all of these kinds.
 FLUX_KINDS = tuple(
     cache() / f"flux-{FLUX['kustomize-controller']}" / f"{name}.yaml"
@@ -47,6 +46,8 @@ FLUX_KINDS = tuple(
         "kustomizations.kustomize.toolkit.fluxcd.io",
         "helmreleases.helm.toolkit.fluxcd.io",
         "helmcharts.source.toolkit.fluxcd.io",
+        "helmrepositories.source.toolkit.fluxcd.io",
+        "externalartifacts.source.toolkit.fluxcd.io",
         "gitrepositories.source.toolkit.fluxcd.io",
         "ocirepositories.source.toolkit.fluxcd.io",
         "buckets.source.toolkit.fluxcd.io",
@@ -112,9 +113,9 @@ def kubernetes(program: str) -> None:
 
 
 def flux() -> None:
-    """Build two of Flux's controllers, and get the custom resource definitions that they need."""
-    for name in FLUX_CONTROLLERS:
-        _build(name, FLUX[name], "some minutes", _flux_controller)
+    """Build three of Flux's controllers, and get their custom resource definitions."""
+    for name, version in FLUX.items():
+        _build(name, version, "some minutes", _flux_controller)
     go = shutil.which("go")
     for kept in FLUX_KINDS:
         if kept.exists() or not go:
@@ -209,12 +210,15 @@ def _kubernetes(go: str, work: Path, name: str) -> None:
 
 
 def _flux_controller(go: str, work: Path, name: str) -> None:
-    # Our module requires both controllers. They then get the same versions of their libraries, and
-    # Go compiles these only once.
+    # Two of the controllers share a module. They then get the same versions of their libraries, and
+    # Go compiles these only once. The third needs older ones.
+    together = (
+        [name] if name == "source-controller" else ["kustomize-controller", "helm-controller"]
+    )
     _run(go, work, "mod", "init", "wanted")
-    for controller in FLUX_CONTROLLERS:
+    for controller in together:
         _require(go, work, f"github.com/fluxcd/{controller}", FLUX[controller])
-    imports = "".join(f'import _ "github.com/fluxcd/{each}"\n' for each in FLUX_CONTROLLERS)
+    imports = "".join(f'import _ "github.com/fluxcd/{each}"\n' for each in together)
     Path(work, "wanted.go").write_text(f"//go:build wanted\n\npackage wanted\n\n{imports}")
     # -e ignores missing modules that only the controllers' tests need.
     _run(go, work, "mod", "tidy", "-e")

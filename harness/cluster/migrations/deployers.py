@@ -10,10 +10,10 @@ import yaml
 
 from harness.cluster.helpers import EXAMPLES, TIMEOUT_SECONDS, Namespace, until
 from harness.cluster.migrations.versions import EXAMPLE, SHOP, Shop
+from harness.cluster.repository import Repository
 from harness.fixtures import Enter
 from harness.guides import commands
 from harness.process import Gate
-from tools.cluster.flux import Flux
 from tools.cluster.settings import BIN, kubeconfig
 
 
@@ -81,31 +81,30 @@ class FluxDeployer:
     """Publishes revisions for the Kustomization of the Flux guide. The caller must delete it."""
 
     def __init__(
-        self, flux: Flux, namespace: Namespace, files: Callable[[int], dict[str, str]] = repository
+        self, origin: Repository, files: Callable[[int], dict[str, str]] = repository
     ) -> None:
-        self._flux = flux
-        self._namespace = namespace
+        self._origin = origin
+        self._namespace = namespace = origin.namespace
+        self._revision = ""
         self._files = files
         self._history: list[int] = []
         source, kustomization = yaml.safe_load_all((EXAMPLES / "flux/flux.yaml").read_text())
+        source["spec"]["url"] = origin.url
         kustomization["spec"]["targetNamespace"] = namespace.name
         namespace.apply(source, kustomization)
 
     def release(self, version: int) -> None:
         self._history.append(version)
-        self._flux.publish(self._namespace.name, "shop", self._revision(), self._files(version))
+        self._revision = self._origin.publish(self._files(version))
 
     def roll_back(self) -> None:
         self.release(self._history[-2])
 
     def wait_for_success(self) -> None:
-        until(lambda: f"Applied revision: {self._revision()}" in self._message(), self._message)
+        until(lambda: f"Applied revision: {self._revision}" in self._message(), self._message)
 
     def wait_for_failure(self) -> None:
         until(lambda: "status: 'Failed'" in self._message(), self._message)
-
-    def _revision(self) -> str:
-        return f"main@sha1:{len(self._history):040x}"
 
     def _message(self) -> str:
         message = '--output=jsonpath={.status.conditions[?(@.type=="Ready")].message}'
