@@ -6,7 +6,7 @@ from dataclasses import replace
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.releases import Release
-from service_precheck.stack.model.objects.routers import Router
+from service_precheck.stack.model.objects.routers import Ingress, Router
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
@@ -107,9 +107,22 @@ class Walk:
             steps.append(Step(Subject(application), f"waits for {down}", down, waits=False))
         for namespace in sorted(application.namespaces):
             steps += argo_cd.steps(cluster, application, namespace)
-        if steps:
-            return steps
-        return operators.steps(cluster, application)
+        return steps or self._without_address(application) or operators.steps(cluster, application)
+
+    def _without_address(self, application: Application) -> list[Step]:
+        """Return the steps to each Ingress and LoadBalancer that keeps it Progressing."""
+        cluster, steps = self._cluster, []
+        if application.status.health.status != "Progressing":
+            return []
+        for namespace in sorted(application.namespaces):
+            found = [*cluster.requests.readable("ingresses", namespace)]
+            found += cluster.requests.get("services", namespace)
+            for item in found:
+                if isinstance(item, Service | Ingress) and item.reference in application.products:
+                    own = inbound.address_steps(cluster, item)
+                    words = f"is Progressing until {item} has an address"
+                    steps += [Step(Subject(application), words, Subject(item)), *own] if own else []
+        return steps
 
     def _call_steps(self, workload: Workload, *, is_asked: bool) -> list[Step]:
         if not self._cluster.current_pods(workload):

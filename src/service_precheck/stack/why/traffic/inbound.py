@@ -4,6 +4,7 @@ from itertools import chain
 
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.secret_producers import Certificate
+from service_precheck.stack.model.objects.routers import Ingress
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selects, selects_a_role
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
@@ -34,7 +35,7 @@ def faults(cluster: Cluster) -> list[Step]:
             steps += _likely_faults(cluster, service)
     for service in cluster.stack.services.values():
         if service.namespace == cluster.home:
-            steps += _address_steps(cluster, service)
+            steps += address_steps(cluster, service)
     return [step for step in steps if _is_news(cluster, step.to)]
 
 
@@ -63,7 +64,7 @@ def seems_to_work(cluster: Cluster, service: Service) -> bool:
 
 def service_steps(cluster: Cluster, service: Service) -> list[Step]:
     """Return what is in the way of any port of a Service, or of its external address."""
-    return port_steps(cluster, service) + _address_steps(cluster, service)
+    return port_steps(cluster, service) + address_steps(cluster, service)
 
 
 def port_steps(cluster: Cluster, service: Service) -> list[Step]:
@@ -110,21 +111,27 @@ def _other_templates(cluster: Cluster) -> list[Workload]:
     return [workload for workload in found if not cluster.stack.get(workload.controller)]
 
 
-def _address_steps(cluster: Cluster, service: Service) -> list[Step]:
-    """Return one step if a Service waits for its external address, and otherwise none."""
-    if not service.lacks_external_address or service.metadata.deletion_timestamp:
+def address_steps(cluster: Cluster, item: Service | Ingress) -> list[Step]:
+    """Return one step if an object waits for its external address, and otherwise none."""
+    if isinstance(item, Service):
+        is_waiting, noun = item.lacks_external_address, "LoadBalancer"
+        check = "then check that a load balancer controller runs, or use another type"
+    else:
+        is_waiting, noun = not item.has_address, "Ingress"
+        check = "then check that its controller runs, and publishes an address"
+    if not is_waiting or item.metadata.deletion_timestamp:
         return []
-    sentence = f"the LoadBalancer {cluster.called(service)} has no external address"
-    warnings = tuple(quote_message(event.message) for event in cluster.events(service))
+    sentence = f"the {noun} {cluster.called(item)} has no external address"
+    warnings = tuple(quote_message(event.message) for event in cluster.events(item))
     kind = CauseKind.ADDRESS
     if warnings:
         advice = "then fix what its controller reports"
-    elif cluster.now - service.created < _PROVISIONING:
+    elif cluster.now - item.created < _PROVISIONING:
         kind = CauseKind.STARTING
         sentence += " yet"
         advice = "a cloud may need a few minutes"
     else:
-        advice = "then check that a load balancer controller runs, or use another type"
-    command = cluster.command(service.namespace, f"describe service {service.name}")
-    cause = Diagnosis(kind, sentence, (service.reference,), command, advice)
-    return [Step(Subject(service), "gets no traffic from a load balancer", cause, warnings[:1])]
+        advice = check
+    command = cluster.command(item.namespace, f"describe {item.reference.kind} {item.name}")
+    cause = Diagnosis(kind, sentence, (item.reference,), command, advice)
+    return [Step(Subject(item), "gets no traffic from a load balancer", cause, warnings[:1])]
