@@ -10,7 +10,7 @@ inputs:
   timeout:
     description: Fail after this time. The default is 5m for targets, and 10m for rollout.
   rollout:
-    description: The arguments of precheck rollout, such as -f app.yaml. Spaces separate them.
+    description: The arguments of precheck rollout, such as -f app.yaml or kustomization/apps --revision HEAD. Spaces separate them.
   lint:
     description: The files and folders with plain YAML to lint, one per line.
   namespace:

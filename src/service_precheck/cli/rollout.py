@@ -13,7 +13,7 @@ from service_precheck.arguments import before_command
 from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.targets.option import Option
-from service_precheck.targets.values import DURATION, FLAG, PATH, choice
+from service_precheck.targets.values import DURATION, FLAG, PATH, ValueKind, choice
 
 from .stack_options import CLUSTER_OPTIONS, LABELS, NAMESPACE
 from .syntax import Syntax
@@ -23,6 +23,13 @@ if TYPE_CHECKING:
     from service_precheck.stack.rollout.release import Release
     from service_precheck.stack.rollout.sources.cluster import Name
 
+COMMIT = ValueKind("COMMIT", str)
+# The spellings of kubectl, Flux and Argo CD, with the kind and its API group.
+_GITOPS_KINDS = {
+    **dict.fromkeys(("ks", "kustomization"), ("kustomization", "kustomize.toolkit.fluxcd.io")),
+    **dict.fromkeys(("hr", "helmrelease"), ("helmrelease", "helm.toolkit.fluxcd.io")),
+    **dict.fromkeys(("app", "application"), ("application", "argoproj.io")),
+}
 OPTIONS = (
     Option(
         "filename",
@@ -31,6 +38,9 @@ OPTIONS = (
         many=True,
     ),
     Option("selector", LABELS, "follow the workloads with these labels"),
+    Option(
+        "revision", COMMIT, "follow this commit through a Kustomization, HelmRelease or Application"
+    ),
     NAMESPACE,
     Option("all-namespaces", FLAG, "with --selector, look in all namespaces", False),
     Option("timeout", DURATION, "give up after this long (default: 10m; with Helm, from its end)"),
@@ -45,6 +55,7 @@ changes nothing, except through the Helm command after --.
 
   precheck rollout -- helm upgrade --install shop ./chart --atomic
   kubectl apply -f app.yaml && precheck rollout -f app.yaml
+  git push && precheck rollout kustomization/apps -n flux-system --revision HEAD
 
 The exit status is 0 if the release is up. It is 1 after a lasting cause, an
 exceeded progressDeadlineSeconds, the timeout or a failure of Helm. It is 2 if
@@ -67,7 +78,8 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
 
     from .rollout_run import Run
 
-    options, names = parsed.options, _names(parsed.operands)
+    options, names = parsed.options, _names(parsed.operands, parsed.options["revision"])
+    _check_revision(names, options["revision"])
     if sum(map(bool, (names, options["filename"], options["selector"], parsed.command))) != 1:
         problem = "this needs names, -f, -l or a command, and only one of them"
         advice = "write deployment/shop, -f app.yaml, -l app=shop or -- helm upgrade shop ./chart"
@@ -78,8 +90,24 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     with closing(Run(options, environment)) as current:
         if parsed.command:
             return current.with_helm(parsed.command)
+        if options["revision"]:
+            (root,) = names
+            return current.with_commit(_GITOPS_KINDS[root.kind][1], root)
         with connected(options["context"], options["kubeconfig"]) as api:
             return current.finish(current.follow(api, Deployed(_release(api, names, options))))
+
+
+def _check_revision(names: list[Name], revision: str | None) -> None:
+    """Raise UsageError unless a commit and one object of Flux or Argo CD come together."""
+    root = next((name for name in names if name.kind in _GITOPS_KINDS), None)
+    if root and not revision:
+        problem = (
+            f"{root.kind}/{root.name} needs a commit, because it may still have the previous one"
+        )
+        raise invalid(problem, "add --revision HEAD; precheck why explains its present state")
+    if revision is not None and (not root or len(names) > 1):
+        problem = "--revision needs exactly one Kustomization, HelmRelease or Application"
+        raise invalid(problem, "write kustomization/apps, helmrelease/shop or application/shop")
 
 
 def _release(api: Api, names: list[Name], options: Mapping[str, Any]) -> Release:
@@ -104,14 +132,16 @@ def _release(api: Api, names: list[Name], options: Mapping[str, Any]) -> Release
     return release
 
 
-def _names(operands: Sequence[tuple[str, str]]) -> list[Name]:
+def _names(operands: Sequence[tuple[str, str]], revision: str | None) -> list[Name]:
     """Read `[[NAMESPACE/]KIND/]NAME`, and kubectl's `KIND NAME...`. Raises UsageError."""
     from service_precheck.stack.rollout.sources.cluster import KINDS, Name
 
     if len(operands) > 1 and operands[0][0] == "status":
         raise invalid("this command has no subcommands", "leave out the word status")
     prefix = ""
-    if len(operands) > 1 and built_in(operands[0][0]) and "/" not in operands[1][0]:
+    # A workload may have the name app.
+    is_kind = _kind if revision else built_in
+    if len(operands) > 1 and is_kind(operands[0][0]) and "/" not in operands[1][0]:
         prefix, operands = f"{operands[0][0]}/", operands[1:]
     names = []
     for text, place in operands:
@@ -120,11 +150,20 @@ def _names(operands: Sequence[tuple[str, str]]) -> list[Name]:
             advice = "write NAME, KIND/NAME or NAMESPACE/KIND/NAME; a file needs -f"
             raise invalid("this is not the name of a workload", advice, place)
         namespace, word, name = found.groups("")
-        kind = built_in(word)
-        if word and (kind is None or kind.name not in KINDS):
+        kind = _kind(word)
+        if word and kind not in (*KINDS, *_GITOPS_KINDS):
             advice = "name a Deployment, a StatefulSet, a DaemonSet or a Job; other kinds need -f"
             raise invalid("this command does not follow this kind by its name", advice, place)
         if namespace and not is_namespace(namespace):
             raise invalid("this is not a valid namespace", "write NAMESPACE/KIND/NAME", place)
-        names.append(Name(name, kind.name if kind else "", namespace))
+        names.append(Name(name, kind, namespace))
     return names
+
+
+def _kind(word: str) -> str:
+    """Return the name of a built-in kind, or of one of Flux or Argo CD. Otherwise, return ""."""
+    if known := built_in(word):
+        return known.name
+    name, _, group = word.lower().partition(".")
+    kind, own_group = _GITOPS_KINDS.get(name) or _GITOPS_KINDS.get(name.removesuffix("s"), ("", ""))
+    return kind if own_group.startswith(group) else ""

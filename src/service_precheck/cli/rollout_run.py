@@ -7,11 +7,15 @@ from typing import Any
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.report.output import STDERR, STDOUT
 from service_precheck.stack.inputs.api import Api, connected
-from service_precheck.stack.rollout.follow import Ending, Follower, Result
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.rollout.follow import DEFAULT_TIMEOUT_SECONDS, Ending, Follower, Result
 from service_precheck.stack.rollout.output import github
 from service_precheck.stack.rollout.output import result as shown
 from service_precheck.stack.rollout.output.progress import Lines
 from service_precheck.stack.rollout.release import Deployer, Release
+from service_precheck.stack.rollout.sources.cluster import Name
+from service_precheck.stack.rollout.sources.gitops.commit import Commit
+from service_precheck.stack.rollout.sources.gitops.deployer import GitOps
 from service_precheck.stack.rollout.sources.helm.aftermath import Aftermath, aftermath
 from service_precheck.stack.rollout.sources.helm.command import Command, read_command
 from service_precheck.stack.rollout.sources.helm.deployer import Helm
@@ -54,6 +58,17 @@ class Run:
             lines = (*shown.text(result, 0), *(shown.last_lines(left, 0) if left else ()))
             github.report(shown.first_line(result), lines, self._environment)
         return result.ending.exit_status
+
+    def with_commit(self, group: str, name: Name) -> int:
+        """Follow a commit through Flux or Argo CD. Return the exit status. Raises UsageError."""
+        options = self._options
+        commit = Commit(options["revision"])
+        timeout = DEFAULT_TIMEOUT_SECONDS if options["timeout"] is None else options["timeout"]
+        with connected(options["context"], options["kubeconfig"]) as api:
+            namespace = name.namespace or options["namespace"] or api.namespace
+            root = Reference(group, name.kind, namespace, name.name)
+            deployer = GitOps(root, commit, api.time_of_next_change(), timeout)
+            return self.finish(self.follow(api, deployer))
 
     def with_helm(self, words: Sequence[str]) -> int:
         """Run Helm, and follow its release. Return the exit status. Raises UsageError."""

@@ -22,7 +22,6 @@ from tests.stack.snapshot import STACKS, Json, Replay, Snapshot
 from tests.stack.why.situations import ago
 
 SCHEMA = json.loads((Path(__file__).parents[3] / "docs/schemas/rollout-v1.json").read_text())
-GUIDE = Path(__file__).parents[3] / "docs/guides/rollout.md"
 # It gets the seconds since the start before each look, and may change the snapshot.
 Script = Callable[[float], object]
 
@@ -95,13 +94,14 @@ def rollout(
     return Run(done.status, done.stdout, done.stderr)
 
 
-def check_example(mark: str, arguments: str, output: str) -> None:
-    """Assert that the guide has this output. With `PRECHECK_SNAPSHOTS=write`, renew it."""
+def check_example(mark: str, arguments: str, output: str, page: str = "rollout") -> None:
+    """Assert that a guide has this output. With `PRECHECK_SNAPSHOTS=write`, renew it."""
+    guide = Path(__file__).parents[3] / f"docs/guides/{page}.md"
     start = f"<!-- rollout:{mark} -->\n```console\n"
     example = f"{start}$ precheck rollout {arguments}\n{output}```"
     if os.environ.get("PRECHECK_SNAPSHOTS") == "write":
-        GUIDE.write_text(re.sub(f"(?s){start}.*?```", lambda _: example, GUIDE.read_text()))
-    assert example in GUIDE.read_text()
+        guide.write_text(re.sub(f"(?s){start}.*?```", lambda _: example, guide.read_text()))
+    assert example in guide.read_text()
 
 
 def manifests_of(stack: str) -> str:

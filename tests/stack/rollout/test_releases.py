@@ -134,6 +134,13 @@ def test_a_workload_that_somebody_deletes():
         ("postgres://a:hunter2@db", "this is not the name of a workload (argument 2)"),
         ("-l app=none", "check the labels and the namespace"),
         ("-f absent.yaml", "cannot read the file"),
+        ("app orders", "there is no workload app"),
+        ("kustomization/apps", "add --revision HEAD"),
+        ("hr/shop", "add --revision HEAD"),
+        ("applications.argoproj.io/shop", "add --revision HEAD"),
+        ("orders --revision=HEAD", "exactly one Kustomization"),
+        ("ks/a ks/b --revision=HEAD", "exactly one Kustomization"),
+        ("-l app=shop --revision=HEAD", "exactly one Kustomization"),
         ("orders --grace=soon", "--grace"),
     ],
 )

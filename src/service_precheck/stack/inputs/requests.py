@@ -114,6 +114,18 @@ class Source(Protocol):
         """Return the reply to a request."""
 
 
+class EmptyCluster:
+    """A cluster without any objects, for a search that needs none."""
+
+    def __init__(self, source: Source) -> None:
+        self.options, self.namespace = source.options, source.namespace
+        self.now = source.now
+
+    def send(self, _request: Request) -> Reply:
+        """Return an empty reply."""
+        return Reply()
+
+
 def live_object(manifest: Json) -> Object:
     """Return an object from the API server, without the long lists of its managed fields."""
     for entry in parts(part(manifest, "metadata"), "managedFields"):

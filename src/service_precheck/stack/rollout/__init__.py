@@ -11,9 +11,9 @@
 | `looker`, `look` | which objects are down right now, and why |
 | `versions` | whether the cluster has the release's version of an object |
 | `states/` | when an object of each kind counts as up |
-| `changes`, `keeper` | what has changed since the last look, and what has been deleted |
-| `sources/` | how names, labels, files and Helm describe a release |
-| `release` | the objects of a release, and the stage of its deployer |
+| `changes`, `keeper`, `undone` | what has changed since the last look, or has been deleted |
+| `sources/` | how names, labels, files, Helm, Flux and Argo CD describe a release |
+| `release`, `followed`, `holds` | the objects of a release, and how far its deployer has come |
 
 `why` supplies the causes, each with its `Outlook`.
 """

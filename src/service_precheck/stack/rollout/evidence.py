@@ -73,7 +73,9 @@ def _outlook(look: Look, explanation: Explanation) -> Outlook:
     last = explanation.steps[-1].subject.reference
     if outlook not in (Outlook.HOPELESS, Outlook.REFUSED):
         return outlook
-    if look.hooks:
+    if last in look.release.hooks and look.release.revision:
+        return Outlook.REFUSED
+    if look.hooks and look.release.has_own_deployer:
         # A signal interrupts the hook, so that must have failed beyond the grace period, too.
         return Outlook.REFUSED if last in look.release.hooks else Outlook.LASTING
     # Somebody may be about to replace a workload of another release, such as an old Job.

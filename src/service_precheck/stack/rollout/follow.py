@@ -2,6 +2,7 @@
 
 import math
 import time
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import dataclass
 from enum import StrEnum
@@ -19,7 +20,7 @@ from .evidence import evidence_in, is_past_deadline
 from .keeper import Keeper
 from .look import Look, at_failure
 from .looker import Looker
-from .release import Deployer, Release, Stage
+from .release import Deployer, Release, Stage, UnfollowableError
 from .states.status import State
 from .versions import absent
 
@@ -32,6 +33,8 @@ BUSY_SHARE = 0.15
 MIN_PAUSE_SECONDS = 2
 MAX_PAUSE_SECONDS = 60
 _TICK_SECONDS = 0.25
+# Flux and Argo CD change a status several times in a row. We look at most this often for that.
+_ADVANCE_SECONDS = 1
 
 
 class Ending(StrEnum):
@@ -98,9 +101,9 @@ class Follower:
         self._progress = progress
         self._timeout = math.inf if timeout is None else timeout
         self._grace = grace
-        keeper = Keeper(api, logs=logs)
-        self._changes = Changes(api, keeper)
-        self._looker = Looker(keeper, logs=logs)
+        self._keeper = Keeper(api, logs=logs)
+        self._changes = Changes(api, self._keeper)
+        self._looker = Looker(self._keeper, logs=logs)
         self._began = clock.monotonic()
         self._began_in_cluster = api.now()
         self._memory = Memory()
@@ -121,10 +124,11 @@ class Follower:
             if not is_working and self._timeout == math.inf:
                 self._timeout = self._elapsed + DEFAULT_TIMEOUT_SECONDS
             self._due = math.inf
-            self._changes.clear()
             try:
-                if result := self._round():
+                if result := self._round(self._changes.clear()):
                     return result
+            except UnfollowableError:
+                raise
             except UsageError as error:
                 # An API server that is away for a while is not a verdict on the release.
                 if not is_working and (self._elapsed >= self._timeout or not self._last):
@@ -137,10 +141,10 @@ class Follower:
             )
             self._pause(min(idle_pause, MAX_PAUSE_SECONDS), is_working=is_working)
 
-    def _round(self) -> Result | None:
+    def _round(self, changed: Collection[str]) -> Result | None:
         is_last = self._elapsed >= self._timeout
         self._api.begin_round(self._began + self._timeout)
-        release = self._deployer.release()
+        release = self._deployer.release(self._keeper)
         match release.stage:
             case Stage.INTERRUPTED:
                 return self._result(Ending.INTERRUPTED)
@@ -153,7 +157,7 @@ class Follower:
             case Stage.REPLACED:
                 return self._result(Ending.REPLACED)
         self._changes.watch(release)
-        look = self._looker.look(release)
+        look = self._look(release, changed)
         if self._last is None or is_last:
             _check_existence(look, is_last=is_last)
         self._last, self._was_undoing = look, False
@@ -166,6 +170,14 @@ class Follower:
         self._progress.expect(self._elapsed + decision.stops_at - now, self._timeout)
         return None
 
+    def _look(self, release: Release, changed: Collection[str]) -> Look:
+        """Return a look. A commit may span many namespaces, so only the last reads all again."""
+        if release.revision and self._last and (kept := self._last.settled(release, changed)):
+            look = self._looker.look(release, kept)
+            if look.down:
+                return look
+        return self._looker.look(release)
+
     def _ending(self, look: Look, decision: Decision, *, is_last: bool) -> Ending | None:
         if look.replacement:
             return Ending.REPLACED
@@ -174,7 +186,7 @@ class Follower:
             return Ending.UNKNOWN if State.UNKNOWN in states else Ending.UP
         if decision.is_lasting:
             return Ending.LASTING_CAUSE
-        if look.hooks:
+        if look.hooks and look.release.has_own_deployer:
             # Only a lasting cause interrupts a hook. Helm has its own timeout.
             return None
         if is_past_deadline(look, self._began_in_cluster):
@@ -206,6 +218,8 @@ class Follower:
             end = min(end, self._timeout)
         busy_end = start + max(BUSY_SHARE * idle_pause, MIN_PAUSE_SECONDS)
         while (now := self._elapsed) < end and not self._changes.is_urgent:
+            if self._changes.has_advanced and now >= start + _ADVANCE_SECONDS:
+                return
             if self._changes.is_any and now >= busy_end:
                 return
             if is_working != self._deployer.is_working():

@@ -1,7 +1,7 @@
 """The result of one look at the cluster: the objects that are down, and their causes."""
 
 import math
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from service_precheck.stack.model.api.meta import Reference
@@ -31,6 +31,7 @@ class Look:
     pods_up: how many new pods of each workload are up.
     began: the time at which the release began.
     replacement: a sentence if another version has replaced this one, or "".
+    undone: the causes that a rollback has removed. They appear only in the answer.
     """
 
     cluster: Cluster
@@ -40,6 +41,7 @@ class Look:
     pods_up: Mapping[Reference, int]
     began: float
     replacement: str = ""
+    undone: Sequence[Explanation] = ()
 
     @property
     def down(self) -> list[Named]:
@@ -76,6 +78,7 @@ class Look:
     def notes(self) -> list[str]:
         """What does not hold the release, but may matter."""
         notes = [note for status in self.statuses.values() for note in status.notes]
+        notes += self.release.doubts
         servers = [item for item in self.workloads if item.lifetime is Lifetime.ENDLESS]
         pods = [pod for server in servers for pod in self.cluster.current_pods(server)]
         if pods and not self.down and all(pod.created < self.began for pod in pods):
@@ -101,9 +104,16 @@ class Look:
             resources=resources,
             down=tuple(down),
             ready_pods=tuple(ready_pods.get(item, 0) for item in down),
-            explanations=tuple(only_broken(self.explanations) or self.explanations),
+            explanations=(*self.undone, *(only_broken(self.explanations) or self.explanations)),
             notes=tuple(map(self.release.secrets.redact, notes)),
         )
+
+    def settled(self, release: Release, changed: Collection[str]) -> dict[Reference, Status]:
+        """Return the statuses in the namespaces where a release was up, and nothing has changed."""
+        members = [member.reference for member in release.members]
+        known = {item: self.statuses[item] for item in members if item in self.statuses}
+        busy = {i.namespace for i in members if i not in known or known[i].steps}
+        return {i: own for i, own in known.items() if i.namespace not in (*busy, *changed)}
 
     def limited_to(self, chosen: Collection[Reference]) -> Look:
         """Return the look in which only some objects hold the release."""

@@ -4,6 +4,7 @@ import math
 from collections.abc import Mapping
 from dataclasses import replace
 
+from service_precheck.stack.inputs.requests import EmptyCluster
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.configs import ConfigMap
@@ -18,16 +19,19 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.search.walk import Walk, find_causes
 
+from .followed import exemptions, reason_to_ignore
 from .keeper import Keeper
 from .look import Look, redacted, with_last_log
 from .release import Hook, Member, Release, Stage
 from .states.absent import absent_status
 from .states.claims import claim_status
 from .states.custom import custom_status
+from .states.holds import hold_statuses
 from .states.live import live_objects
 from .states.services import ingress_status, service_status
 from .states.status import Scene, State, Status, up
 from .states.workloads import Runs
+from .undone import Undone
 from .versions import doubts, other_image, start_of
 
 # An object that the deployer leaves unchanged counts this many seconds after the first hooks.
@@ -48,9 +52,12 @@ class Looker:
         self._began = 0.0
         self._applying_since = math.inf
         self._causes: list[Explanation] = []
+        self._undone = Undone()
 
-    def look(self, release: Release) -> Look:
-        """Read the cluster. Raises UsageError."""
+    def look(self, release: Release, kept: Mapping[Reference, Status] | None = None) -> Look:
+        """Read the cluster, except for the members with a `kept` status. Raises UsageError."""
+        whole, kept = release, kept or {}
+        release = replace(whole, members=tuple(m for m in whole.members if m.reference not in kept))
         cluster = self._cluster(release)
         live = live_objects(cluster, [member.reference for member in release.members])
         present = only(Object, live.values())
@@ -62,7 +69,8 @@ class Looker:
 
         def statuses() -> dict[Reference, Status]:
             scene = Scene(cluster, Walk(cluster), workloads, began, release.previous)
-            return {item.reference: self._status(scene, release, item, live) for item in members}
+            own = {item.reference: self._status(scene, release, item, live) for item in members}
+            return {**kept, **own, **hold_statuses(cluster, release.holds, own.values())}
 
         found = cluster.settled(statuses)
         steps = [step for status in found.values() for step in status.steps]
@@ -71,13 +79,17 @@ class Looker:
         self._causes = explanations
         pods_up = {item.reference: self._runs.count_up(cluster, item) for item in workloads}
         replacement = self._replacement(release, live)
-        look = Look(cluster, release, found, explanations, pods_up, began, replacement)
+        undone = self._undone.update(cluster, release, explanations)
+        look = Look(cluster, whole, found, explanations, pods_up, began, replacement, undone)
         self._remember(look, members)
         # The rest of a file may be the fix for all other causes.
         later = [i for i, own in found.items() if own.state is State.NOT_APPLIED and own.steps]
         return look.limited_to(later) if later else look
 
     def _cluster(self, release: Release) -> Cluster:
+        if release.revision and not release.members:
+            # The user may lack the role `view` in the tool's namespace.
+            return Cluster(EmptyCluster(self._keeper), release.namespace, logs=False)
         own = release.workloads or [member.reference for member in release.members[:1]]
         home, *others = dict.fromkeys(item.namespace for item in own) or [release.namespace]
         # The commands in an answer need no -n for the default namespace.
@@ -90,22 +102,26 @@ class Looker:
             note = f"You are not allowed to read {reference.full_kind}, such as {reference}."
             return Status(State.UNKNOWN, reference, notes=[note])
         item = live[reference]
+        if release.revision and item and (reason := reason_to_ignore(item)):
+            return up(item, f"{item} does not count, because {reason}.")
         if member.hook and isinstance(item, Workload):
             return self._hook_status(scene, release, item)
         if release.has_own_deployer and isinstance(item, Workload) and _is_left_over(item, release):
             return up(item, f"{item} has not succeeded, but is older than the release.")
-        if release.stage is not Stage.DONE:
+        if release.has_own_deployer and release.stage is not Stage.DONE:
             return self._status_meanwhile(scene, member, item)
         if item is None:
             was_applied = (
                 reference in self._matched or release.has_own_deployer or not member.manifest
             )
-            return absent_status(scene, reference, was_applied=was_applied)
+            may_be_old = release.revision is not None
+            return absent_status(scene, reference, was_applied=was_applied, may_be_old=may_be_old)
         if not release.has_own_deployer and (words := other_image(member.manifest, item)):
             status = scene.starting(item, f"{item} {words}", "is not the version in the manifest")
             return replace(status, state=State.NOT_APPLIED)
         status = self._own_status(scene, item)
-        return replace(status, notes=[*doubts(member.manifest, item), *status.notes])
+        notes = exemptions(item) if release.revision else doubts(member.manifest, item)
+        return replace(status, notes=[*notes, *status.notes])
 
     def _hook_status(self, scene: Scene, release: Release, hook: Workload) -> Status:
         if release.stage is Stage.DONE or hook.has_succeeded:
@@ -113,6 +129,9 @@ class Looker:
         if isinstance(hook, Pod) and scene.cluster.is_up(hook):
             return scene.starting(hook, f"the hook {hook.name} is running", "has not ended yet")
         status = self._own_status(scene, hook)
+        if hook.has_failed and release.revision:
+            # Flux and Argo CD may create the hook again.
+            status = replace(status, steps=[step.as_of(hook.created) for step in status.steps])
         if hook.has_failed and "hook-failed" in hook.annotations.get(f"{HOOK}-delete-policy", ""):
             return replace(status, steps=[_without_log(scene, step) for step in status.steps])
         return status

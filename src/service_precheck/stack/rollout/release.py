@@ -5,11 +5,15 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Protocol
 
+from service_precheck.core.errors import UsageError
+from service_precheck.stack.inputs.requests import Source
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.containers.known_secrets import ReleaseSecrets
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import workload_kind
+
+from .holds import Hold
 
 
 class Stage(Enum):
@@ -44,13 +48,24 @@ class Member:
 
 
 @dataclass(frozen=True)
+class Revision:
+    """The commit that the `root` should deploy, and a `later` one that has overtaken it, or ""."""
+
+    root: Reference
+    commit: str
+    later: str = ""
+
+
+@dataclass(frozen=True)
 class Release:
     """What is known about a release at one moment.
 
     namespace: the one for objects that name none.
     ignored: the objects that are left out, each with the reason.
-    began: the cluster's time at which the deployer started, if we have started it. Otherwise 0.
+    began: the cluster's time at which the deployer started, if that is known. Otherwise 0.
     previous: the manifests of the version before this one, if the deployer has them.
+    revision, holds: the commit, if Flux or Argo CD deploys it, and what keeps them from finishing.
+    doubts: sentences about what the deployer could not check.
     """
 
     namespace: str
@@ -60,6 +75,9 @@ class Release:
     began: float = 0
     previous: Stack | None = None
     secrets: ReleaseSecrets = field(default_factory=ReleaseSecrets)
+    revision: Revision | None = None
+    holds: tuple[Hold, ...] = ()
+    doubts: tuple[str, ...] = ()
 
     @property
     def workloads(self) -> list[Reference]:
@@ -74,7 +92,11 @@ class Release:
     @property
     def has_own_deployer(self) -> bool:
         """True if we have started the deployer, so that we know what it has applied."""
-        return bool(self.began)
+        return bool(self.began) and not self.revision
+
+
+class UnfollowableError(UsageError):
+    """A release that no further look can judge."""
 
 
 class Deployer(Protocol):
@@ -85,7 +107,7 @@ class Deployer(Protocol):
     def is_working(self) -> bool:
         """Return True until it has ended. This is quick."""
 
-    def release(self) -> Release:
+    def release(self, cluster: Source, /) -> Release:
         """Return the release as it is now. Raises UsageError."""
 
 
@@ -100,6 +122,6 @@ class Deployed:
         """Return False."""
         return False
 
-    def release(self) -> Release:
+    def release(self, _cluster: Source) -> Release:
         """Return the release."""
         return self.known

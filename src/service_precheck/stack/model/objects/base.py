@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, reduce
 from typing import Self
 
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import custom_resources
 from service_precheck.kubernetes.kinds import Kind, built_in
-from service_precheck.kubernetes.objects import Json
+from service_precheck.kubernetes.objects import Json, part
 from service_precheck.kubernetes.rules import judge
 from service_precheck.protocols.kube.fields import compare_fields
 from service_precheck.protocols.kube.options import Spec
@@ -105,6 +105,12 @@ class Object:
         return max((item.time for item in changes if not item.subresource), default=self.created)
 
     @property
+    def last_reported(self) -> float:
+        """The time of the last change to the status, or 0."""
+        changes = self.metadata.managed_fields
+        return max((item.time for item in changes if item.subresource == "status"), default=0)
+
+    @property
     def is_live(self) -> bool:
         """True if the object comes straight from a cluster, not from a file."""
         return bool(self.created) and not self.source
@@ -183,6 +189,9 @@ class Object:
         """The text of each value in `spec` and `data` by its path, to compare two versions."""
         manifest = self._document.manifest
         return dict(_scalars({name: manifest.get(name) for name in ("spec", "data")}))
+
+    def _scalars_at(self, *path: str) -> Mapping[tuple[str, ...], str]:
+        return dict(_scalars(reduce(part, path, self._document.manifest)))
 
     def verdict_for(self, spec: Spec) -> Verdict:
         """Return the verdict of a `kube:` target that may name conditions or fields."""

@@ -41,10 +41,20 @@ class Lines:
         self._stop = self._timeout = math.inf
         self._printed_at = 0.0
         self._live = ""
+        self._remarks: set[str] = set()
 
     def update(self, elapsed: float, look: Look) -> None:
         """Name the objects after the first look, and print the causes if they have changed."""
-        if not self._has_begun:
+        revision = look.release.revision
+        if revision:
+            root = revision.root
+            words = (
+                f"following {revision.commit[:7]} through {root} in the namespace {root.namespace}"
+            )
+            self._remark(elapsed, words)
+            if revision.later:
+                self._remark(elapsed, f"following the later commit {revision.later[:7]} instead")
+        elif not self._has_begun:
             self._has_begun = True
             self._list_objects(elapsed, look)
         states = [status.state for status in look.statuses.values()]
@@ -56,10 +66,22 @@ class Lines:
         if more := causes[MAX_CAUSES:]:
             sentences.append(f"and {len(more)} more")
         self._cause = "; ".join(sentences) or "waiting for Helm"
-        self._line = f"{states.count(State.UP)} of {len(states)} up: {self._cause}"
+        count = f"{states.count(State.UP)} of {len(states)} up: " if look.release.members else ""
+        self._line = count + self._cause
         if causes or look.release.stage is Stage.WORKING:
             # Sentences may contain durations, which are not changes.
-            self._print_change(elapsed, (set(look.down), {(c.kind, c.objects) for c in causes}))
+            facts = {(cause.kind, cause.objects) for cause in causes}
+            holds = {hold.words for hold in look.release.holds if hold.resource in look.down}
+            self._print_change(elapsed, (set(look.down), facts, holds))
+        for hold in look.release.holds:
+            if hold.advice and hold.kind is CauseKind.STARTING:
+                self._remark(elapsed, f"  {hold.advice}")
+
+    def _remark(self, elapsed: float, line: str) -> None:
+        """Print a line only once."""
+        if line not in self._remarks:
+            self._remarks.add(line)
+            self._print(elapsed, line)
 
     def _list_objects(self, elapsed: float, look: Look) -> None:
         groups: dict[str, dict[State, list[Reference]]] = defaultdict(lambda: defaultdict(list))

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from service_precheck.core.text import seconds
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.rollout.follow import Ending, Result
+from service_precheck.stack.rollout.release import Revision
 from service_precheck.stack.rollout.sources.helm.aftermath import Aftermath
 from service_precheck.stack.why.answer import show
 from service_precheck.stack.why.answer.headline import headline
@@ -18,6 +19,12 @@ def first_line(result: Result) -> str:
     if result.answer:
         return headline(result.answer)
     match result.ending:
+        case Ending.UP if result.look and (revision := result.look.release.revision):
+            which = "later commit" if revision.later else "commit"
+            commit = f"The {which} {(revision.later or revision.commit)[:7]}"
+            return (
+                f"{commit} is live, and the release is up after {seconds(round(result.seconds))}."
+            )
         case Ending.UP:
             return f"The release is up after {seconds(round(result.seconds))}."
         case Ending.REPLACED:
@@ -61,6 +68,7 @@ def as_json(result: Result, aftermath: Aftermath | None) -> str:
         "result": result.ending,
         "answer": first_line(result),
         "seconds": round(result.seconds, 1),
+        "revision": _commits(look.release.revision if look else None),
         "workloads": [_full_name(i) for i in look.release.workloads if i in statuses]
         if look
         else [],
@@ -75,7 +83,20 @@ def as_json(result: Result, aftermath: Aftermath | None) -> str:
 
 def _notes(result: Result) -> list[str]:
     is_verdict = result.ending not in (Ending.REPLACED, Ending.HELM_FAILED, Ending.INTERRUPTED)
-    return result.look.notes if result.look and is_verdict else []
+    if not result.look or not is_verdict:
+        return []
+    revision = result.look.release.revision
+    if not revision or not revision.later:
+        return result.look.notes
+    ours, later = revision.commit[:7], revision.later[:7]
+    overtaken = (
+        f"This result is about {later}, which has overtaken {ours}, and may have reverted it."
+    )
+    return [overtaken, *result.look.notes]
+
+
+def _commits(revision: Revision | None) -> dict[str, str | None] | None:
+    return {"commit": revision.commit, "later": revision.later or None} if revision else None
 
 
 def _full_name(item: Reference) -> str:

@@ -8,13 +8,12 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.stack.inputs.requests import Listing, Source
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.rollout.followed import reason_to_ignore
 from service_precheck.stack.rollout.keeper import end_in, job_events
 from service_precheck.stack.rollout.release import Member, Release
 from service_precheck.stack.rollout.versions import absent, start_of
 from service_precheck.stack.why.reading.containers import controller_kind
 from service_precheck.stack.why.reading.requests import only
-
-from .manifests import reason_to_ignore
 
 KINDS = ("deployment", "statefulset", "daemonset", "job")
 

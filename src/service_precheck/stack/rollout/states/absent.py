@@ -12,15 +12,21 @@ from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is
 from .status import Scene, State, Status, up
 
 
-def absent_status(scene: Scene, item: Reference, *, was_applied: bool) -> Status:
-    """Return the status of an object. Kubernetes may have deleted a Job after its end."""
+def absent_status(
+    scene: Scene, item: Reference, *, was_applied: bool, may_be_old: bool = False
+) -> Status:
+    """Return the status of an object. Kubernetes may have deleted a Job after its end.
+
+    If it `may_be_old`, its events may have expired, too.
+    """
     cluster = scene.cluster
     name = f"the {item.kind} {cluster.called(item)}"
     command = cluster.command(item.namespace, "get events")
     if is_job(item):
         reply = cluster.requests.reply(job_events(item))
         end = end_in(reply, item)
-        if end and end.reason == "Completed":
+        has_expired = may_be_old and not end and not reply.error
+        if has_expired or (end and end.reason == "Completed"):
             return up(item)
         if end:
             advice = "to keep its log, raise ttlSecondsAfterFinished"

@@ -12,6 +12,7 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is_job
 from service_precheck.stack.why.producers.reports import quote_message
+from service_precheck.stack.why.reading.containers import should_be_up
 from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.traffic import inbound, routers, services
 
@@ -35,7 +36,9 @@ def service_status(scene: Scene, service: Service) -> Status:
         notes += _as_notes(faults, "This is older than the release" if meant else "Check this")
     if service.lacks_external_address:
         return _without_address(scene, service, notes)
-    own = (item for item in cluster.behind(service) if item in scene.workloads)
+    own = (
+        item for item in cluster.behind(service) if item in scene.workloads and should_be_up(item)
+    )
     is_waiting = steps and not all(map(cluster.is_up, own))
     return Status(State.NOT_UP if is_waiting else State.UP, service, notes=notes)
 

@@ -26,10 +26,13 @@ class Reason(Enum):
     RUNS_AS_ROOT = Outlook.HOPELESS, "the image runs as root"
     INVALID_TARGET = Outlook.HOPELESS, "a gate has an invalid target"
     DEADLOCK = Outlook.HOPELESS, "gates wait for each other"
+    BROKEN_COMMIT = Outlook.HOPELESS, "a commit does not build, or has an invalid field"
+    GIVEN_UP = Outlook.HOPELESS, "Flux or Argo CD will not try again"
 
     NO_IMAGE = Outlook.REFUSED, "the image or its registry does not exist"
     PRIVATE_IMAGE = Outlook.REFUSED, "the registry denies a pod without pull secrets"
     FINAL_FAILURE = Outlook.REFUSED, "a custom resource reports a final failure"
+    SUSPENDED = Outlook.REFUSED, "an object of Flux is suspended"
 
     CRASH = Outlook.LASTING, "a crash, also through a liveness probe or a postStart hook"
     FAILING_JOB = Outlook.LASTING, "a Job's attempts keep failing, and blame no server"
@@ -44,6 +47,7 @@ class Reason(Enum):
     WRONG_ROUTE = Outlook.LASTING, "a wrong selector or port"
     REFUSED_ADDRESS = Outlook.LASTING, "a provider's error for a LoadBalancer or an Ingress"
     SCALED_TO_ZERO = Outlook.LASTING, "a dependency that is scaled to zero"
+    FAILED_SYNC = Outlook.LASTING, "another error while Flux or Argo CD applies a commit"
     CYCLE = Outlook.LASTING, "any other cycle"
 
     NO_NODE = (

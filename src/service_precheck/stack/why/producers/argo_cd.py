@@ -42,20 +42,26 @@ def blocked_steps(cluster: Cluster, application: Application) -> list[Step]:
         return [report(cluster, application, CauseKind.ARGO_CD, state, *messages, advice=advice)]
     if not _has_failed_to_sync(application):
         return []
-    failed = operation.failures
-    hooks = [result for result in failed if result.hook_type]
+    hooks = [result for result in operation.failures if result.hook_type]
     if to_hooks := _to_workloads(cluster, application, hooks, "has failed to sync, because of"):
         return to_hooks
-    state = f"has failed to sync {first_few(list(map(str, failed)))}".strip()
-    messages = [result.message for result in failed[:MAX_NAMES]] or [operation.message]
+    state, quotes = sync_failure(application)
     advice = "then push a fix to Git"
     if operation.phase == "Running":
         state += ", and is retrying"
     else:
         advice += f", or retry with argocd app sync {application.name}"
         if operation.phase not in FAILED_PHASES:
-            messages = [application.condition("SyncError").message]
-    return [report(cluster, application, CauseKind.ARGO_CD, state, *messages, advice=advice)]
+            quotes = (application.condition("SyncError").message,)
+    return [report(cluster, application, CauseKind.ARGO_CD, state, *quotes, advice=advice)]
+
+
+def sync_failure(application: Application) -> tuple[str, tuple[str, ...]]:
+    """Return the words and the messages for a sync that has failed."""
+    operation = application.status.operation_state
+    failed = operation.failures
+    messages = tuple(result.message for result in failed[:MAX_NAMES]) or (operation.message,)
+    return f"has failed to sync {first_few(list(map(str, failed)))}".strip(), messages
 
 
 def _to_workloads(

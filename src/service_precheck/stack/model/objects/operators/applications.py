@@ -2,12 +2,15 @@
 
 from functools import cached_property
 
+import msgspec
+
 from service_precheck.stack.model.api.conversion import Fields, Timestamp
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Condition, Reference
 from service_precheck.stack.model.objects.base import Object
 
 from .custom import CustomResource
+from .repositories import repository_in
 
 ARGO_CD_NAMESPACE = "argocd"
 FAILED_PHASES = ("Failed", "Error")
@@ -26,6 +29,50 @@ class Assessment(Fields, frozen=True):
 
     status: str = ""
     message: str = ""
+
+
+class Revisions(Fields, frozen=True):
+    """The commit or the chart's version of one source, or of each."""
+
+    revision: str = ""
+    revisions: tuple[str, ...] = ()
+
+    @property
+    def each(self) -> tuple[str, ...]:
+        """The revisions, in the order of the sources."""
+        return self.revisions or (self.revision,)
+
+
+class Comparison(Revisions, frozen=True):
+    """Whether the cluster matches some revisions: Synced, OutOfSync or Unknown."""
+
+    status: str = ""
+
+
+class SyncSource(Fields, frozen=True):
+    """A Git repository, or a repository with a `chart`."""
+
+    repo_url: str = msgspec.field(name="repoURL", default="")
+    target_revision: str = ""
+    chart: str = ""
+
+    @property
+    def branch(self) -> tuple[str, str]:
+        """The repository and the branch, in one spelling."""
+        return repository_in(self.repo_url), self.target_revision or "HEAD"
+
+
+class Automation(Fields, frozen=True):
+    """Whether Argo CD syncs without a request, and whether it then deletes objects."""
+
+    enabled: bool = True
+    prune: bool = False
+
+
+class SyncPolicy(Fields, frozen=True):
+    """The field `syncPolicy`. Even an empty `automated` switches the automation on."""
+
+    automated: Automation | None = None
 
 
 class ListedResource(Fields, frozen=True):
@@ -64,7 +111,7 @@ class ResourceResult(ListedResource, frozen=True):
         return f"{hook}{self.reference}"
 
 
-class SyncResult(Fields, frozen=True):
+class SyncResult(Revisions, frozen=True):
     """The objects that a sync has reached so far."""
 
     resources: tuple[ResourceResult, ...] = ()
@@ -77,6 +124,7 @@ class SyncOperation(Fields, frozen=True):
     message: str = ""
     retry_count: int = 0
     started_at: Timestamp = Timestamp()
+    finished_at: Timestamp = Timestamp()
     sync_result: SyncResult = SyncResult()
 
     @property
@@ -93,7 +141,8 @@ class ApplicationStatus(Fields, frozen=True):
     """The status of an Application, besides its conditions."""
 
     health: Assessment = Assessment()
-    sync: Assessment = Assessment()
+    sync: Comparison = Comparison()
+    reconciled_at: Timestamp = Timestamp()
     operation_state: SyncOperation = SyncOperation()
     resources: tuple[ManagedResource, ...] = ()
 
@@ -107,6 +156,35 @@ class Application(CustomResource):
         super().__init__(document)
         self.destination = self._read(SyncDestination, "spec", "destination")
         self.status = self._try_to_read(ApplicationStatus, "status")
+        self.sources = self._try_to_read(tuple[SyncSource, ...], "spec", "sources") or (
+            self._try_to_read(SyncSource, "spec", "source"),
+        )
+
+    @property
+    def automation(self) -> Automation:
+        """How Argo CD syncs it without a request."""
+        policy = self._try_to_read(SyncPolicy, "spec", "syncPolicy")
+        return policy.automated or Automation(enabled=False)
+
+    @property
+    def is_observed(self) -> bool:
+        """True if the last comparison has used the present settings of the sources."""
+        return self._has_sources_of("status", "sync", "comparedTo")
+
+    @property
+    def has_synced_spec(self) -> bool:
+        """True if the last sync has used the present settings of the sources, and was real."""
+        path = "status", "operationState"
+        is_dry_run = self._try_to_read(bool, *path, "operation", "sync", "dryRun")
+        return not is_dry_run and self._has_sources_of(*path, "syncResult")
+
+    def _has_sources_of(self, *path: str) -> bool:
+        field = "sources" if self.status.sync.revisions else "source"
+        wanted, used = (
+            {place: text for place, text in self._scalars_at(*start).items() if place[0] == field}
+            for start in (("spec",), path)
+        )
+        return wanted == used
 
     @property
     def is_local(self) -> bool:
@@ -145,9 +223,15 @@ class Application(CustomResource):
     @property
     def held_back(self) -> list[Reference]:
         """The new or changed members that come after the awaited objects."""
-        reached = {result.reference for result in self.status.operation_state.sync_result.resources}
+        return self.unreached if self.awaited else []
+
+    @property
+    def unreached(self) -> list[Reference]:
+        """The new or changed members that the last sync has not applied."""
+        results = self.status.operation_state.sync_result.resources
+        reached = {result.reference for result in results if result.status != "SyncFailed"}
         changed = (member.reference for member in self.members if member.status == "OutOfSync")
-        return [member for member in changed if member not in reached] if self.awaited else []
+        return [member for member in changed if member not in reached]
 
     @property
     def source_errors(self) -> list[Condition]:

@@ -1,13 +1,18 @@
 """The objects with which Flux applies others. See https://fluxcd.io/flux/components/."""
 
 import re
+from collections.abc import Mapping
+from contextlib import suppress
 from functools import cached_property
 
+from service_precheck.core.errors import UsageError
 from service_precheck.stack.model.api.conversion import Fields, Timestamp
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import ObjectReference, Reference
+from service_precheck.targets.values import read_duration
 
 from .custom import CustomResource
+from .repositories import repository_in
 
 _INVENTORY_ID = re.compile(r"([^_]*)_(.+)_(.*)_(.+)")
 
@@ -35,7 +40,19 @@ class SourceSpec(Fields, frozen=True):
     """The spec of a source. A HelmChart has a source of its own."""
 
     type: str = ""
+    url: str = ""
+    ref: Mapping[str, str] = {}
     source_ref: ObjectReference = ObjectReference()
+    chart: str = ""
+    reconcile_strategy: str = ""
+    values_files: tuple[str, ...] = ()
+
+    @property
+    def branch(self) -> tuple[str, set[str]]:
+        """The repository and the branch or the version, in one spelling."""
+        return repository_in(self.url), {
+            name.removeprefix("refs/heads/") for name in self.ref.values()
+        }
 
 
 class ChartTemplate(Fields, frozen=True):
@@ -55,7 +72,11 @@ class ReleaseSpec(Fields, frozen=True):
     kube_config: Fields | None = None
     depends_on: tuple[DependsOn, ...] = ()
     health_checks: tuple[ObjectReference, ...] = ()
+    health_check_exprs: tuple[ObjectReference, ...] = ()
     wait: bool = False
+    interval: str = ""
+    retry_interval: str = ""
+    values_from: tuple[ObjectReference, ...] = ()
     install: HelmAction = HelmAction()
     upgrade: HelmAction = HelmAction()
     post_build: PostBuild | None = None
@@ -66,6 +87,7 @@ class Artifact(Fields, frozen=True):
 
     revision: str = ""
     last_update_time: Timestamp = Timestamp()
+    metadata: Mapping[str, str] = {}
 
 
 class InventoryEntry(Fields, frozen=True):
@@ -89,7 +111,9 @@ class HistoryMetadata(Fields, frozen=True):
 class HistoryEntry(Fields, frozen=True):
     """The result of a Kustomization's attempts at one revision."""
 
+    last_reconciled: Timestamp = Timestamp()
     last_reconciled_status: str = ""
+    last_reconciled_duration: str = ""
     metadata: HistoryMetadata = HistoryMetadata()
 
 
@@ -99,8 +123,13 @@ class FluxStatus(Fields, frozen=True):
     observed_generation: int = 0
     artifact: Artifact | None = None
     helm_chart: str = ""
+    observed_source_artifact_revision: str = ""
     last_applied_revision: str = ""
+    last_applied_origin_revision: str = ""
+    last_attempted_generation: int = 0
     last_attempted_revision: str = ""
+    last_attempted_revision_digest: str = ""
+    last_attempted_release_action_duration: str = ""
     history: tuple[HistoryEntry, ...] = ()
     inventory: Inventory = Inventory()
 
@@ -147,6 +176,25 @@ class FluxSource(FluxObject):
     def __init__(self, document: Document) -> None:
         super().__init__(document)
         self.spec = self._read(SourceSpec, "spec")
+        self.artifact = self.status.artifact or Artifact()
+
+    @property
+    def origin(self) -> str:
+        """The artifact's branch and commit, as in `main@sha1:HASH`, or ""."""
+        if self.kind == "GitRepository":
+            return self.artifact.revision
+        return self.artifact.metadata.get("org.opencontainers.image.revision", "")
+
+    @property
+    def has_current_artifact(self) -> bool:
+        """True if the artifact belongs to the latest spec, even if the last poll has failed."""
+        stored = self.condition("ArtifactInStorage")
+        is_stored = stored.is_true and stored.observed_generation == self.metadata.generation
+        return bool(self.artifact.revision) and (is_stored or self.is_ready)
+
+    def is_copy_of(self, other: FluxSource) -> bool:
+        """Return True if both are one object, or fetch the same branch."""
+        return self == other or (bool(self.spec.url) and self.spec.branch == other.spec.branch)
 
 
 class Release(FluxObject):
@@ -165,6 +213,34 @@ class Release(FluxObject):
         if not written.name:
             return None
         return source_reference(written.kind, written.namespace or self.namespace, written.name)
+
+    @property
+    def inputs(self) -> list[Reference]:
+        """The ConfigMaps and Secrets with its values or variables."""
+        variables = self.spec.post_build.substitute_from if self.spec.post_build else ()
+        return [item.seen_from(self.namespace) for item in (*self.spec.values_from, *variables)]
+
+    @property
+    def attempt_began(self) -> float:
+        """The time at which Flux has last read the inputs. It may be up to a second late."""
+        ready = self.condition("Ready")
+        if ready.status == "Unknown":
+            return ready.last_transition_time
+        # If Helm has nothing to do, only the time of the status changes.
+        is_idle = not self.condition("Reconciling").is_present
+        if is_idle and self.last_reported > ready.last_transition_time + 1:
+            return self.last_reported
+        took = self.status.last_attempted_release_action_duration or "".join(
+            entry.last_reconciled_duration for entry in self.status.history[:1]
+        )
+        return ready.last_transition_time - int(_seconds(took))
+
+    @property
+    def next_attempt(self) -> float:
+        """The time at which Flux will try again after a failure."""
+        if self.kind == "HelmRelease":
+            return self.last_reported
+        return self.last_reported + _seconds(self.spec.retry_interval or self.spec.interval)
 
     @cached_property
     def inventory(self) -> list[Reference]:
@@ -188,3 +264,10 @@ class Release(FluxObject):
     def health_checks(self) -> list[Reference]:
         """The objects in `healthChecks`. Flux ignores this list if `wait` is true."""
         return [check.seen_from(self.namespace) for check in self.spec.health_checks]
+
+
+def _seconds(duration: str) -> float:
+    """Return the seconds in a duration of Go. Less than a millisecond counts as 0."""
+    with suppress(UsageError):
+        return read_duration(duration)
+    return 0

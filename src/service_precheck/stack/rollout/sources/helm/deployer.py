@@ -4,6 +4,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from service_precheck.core.errors import UsageError, invalid
+from service_precheck.stack.inputs.requests import Source
 from service_precheck.stack.model.containers.known_secrets import ReleaseSecrets
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.stack import Stack
@@ -49,7 +50,7 @@ class Helm:
         """Pass on Helm's output, and return True until it has ended, or we have got a signal."""
         return self._process.poll() is None and not self._process.received
 
-    def release(self) -> Release:
+    def release(self, _cluster: Source) -> Release:
         """Return the release as it is now. Raises UsageError."""
         stage = self._stage()  # It may update `known`.
         return replace(self.known, stage=stage)

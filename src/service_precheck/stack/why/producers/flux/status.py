@@ -24,13 +24,20 @@ _FAILURES = {
 
 def failure(cluster: Cluster, release: Release) -> Step:
     """Return the step of a release that reports a failure."""
+    state, messages, advice = failure_of(release)
+    return report(cluster, release, CauseKind.FLUX, state, *messages, advice=advice)
+
+
+def failure_of(release: Release) -> tuple[str, tuple[str, ...], str]:
+    """Return the words, the messages and the advice for a release that reports a failure."""
     first = _first_failure(release)
     state = _FAILURES.get(first.reason, "cannot be applied")
+    if release.condition("Ready").reason == "RollbackSucceeded":
+        state += ", and Flux has rolled it back"
     advice = "then push a fix to Git"
     if release.condition("Stalled").reason == "RetriesExceeded":
         advice += f", or run flux reconcile hr {release.name} -n {release.namespace} --reset"
-    messages = first.message, release.condition("Ready").message
-    return report(cluster, release, CauseKind.FLUX, state, *messages, advice=advice)
+    return state, (first.message, release.condition("Ready").message), advice
 
 
 def _first_failure(release: Release) -> Condition:

@@ -1,0 +1,148 @@
+"""Decide how far Flux has come with a HelmRelease.
+
+It has no commit. Once its Kustomization has applied ours, its present generation is the one to
+follow. A chart in the same repository must also come from the commit.
+"""
+
+import math
+import posixpath
+from dataclasses import replace
+
+from service_precheck.stack.inputs.requests import Listing
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.base import HOOK
+from service_precheck.stack.model.objects.operators.releases import (
+    FluxSource,
+    Release,
+    source_reference,
+)
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.rollout.holds import Hold
+from service_precheck.stack.rollout.release import Hook
+from service_precheck.stack.rollout.sources.cluster import KINDS
+from service_precheck.stack.rollout.sources.gitops.trace import Trace
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.outlook import Reason
+from service_precheck.stack.why.reading.containers import controller_kind
+from service_precheck.stack.why.reading.releases import destinations
+from service_precheck.stack.why.reading.requests import only
+
+from .holds import failed, missing, unattempted
+from .inputs import changed_input
+from .sources import Sources, unfetched
+
+# With these reasons, Ready is false although nothing has failed.
+_WAITING = ("SourceNotReady", "HealthCheckCanceled")
+_CHART_FILES = ("Chart.yaml", "values.yaml", "templates", "charts", "crds", "files")
+_UNKNOWN_CHANGES = (
+    "Flux ignores a changed chart with the same version. "
+    "To detect that, run this command in a clone that has the commit's parent."
+)
+
+
+def chart_of(release: Release) -> Reference | None:
+    """Return the source with the packed chart. Flux creates it for a chart in the spec."""
+    source = release.fetches_from
+    if source is None or release.spec.chart_ref:
+        return source
+    return source_reference("HelmChart", source.namespace, f"{release.namespace}-{release.name}")
+
+
+def origin_of(chart: FluxSource) -> Reference | None:
+    """Return the repository or the bucket with the files of a HelmChart."""
+    written = chart.spec.source_ref
+    if written.kind in ("", "HelmRepository"):
+        return None
+    return source_reference(written.kind, chart.namespace, written.name)
+
+
+def follow_helm(trace: Trace, sources: Sources, release: Release) -> bool:
+    """Return True if Helm is done. Otherwise, add the hold, and the workloads changed so far."""
+    ready, name = release.condition("Ready"), chart_of(release)
+    chart = trace.objects.get(FluxSource, name)
+    if not release.is_observed or name is None:
+        trace.hold(unattempted(release))
+    elif chart is None:
+        trace.hold(missing(release, name))
+    elif hold := _chart_hold(trace, sources, chart) or _before_helm(trace, release, chart):
+        trace.hold(hold)
+    elif not ready.is_true:
+        activity = Hold(release, "is running Helm", (ready.message,), is_fallback=True)
+        hold = failed(release, trace.deadline) if ready.is_false else activity
+        trace.hold(replace(hold, namespaces=frozenset(destinations(release))))
+        _add_changed(trace, release, max(release.last_applied, chart.artifact.last_update_time))
+    else:
+        # Older versions of Flux have no inventory for Helm.
+        own = [] if release.inventory else _workloads(trace, release)
+        trace.add(item.reference for item in own if HOOK not in item.annotations)
+        return True
+    return False
+
+
+def _chart_hold(trace: Trace, sources: Sources, chart: FluxSource) -> Hold | None:
+    origin = trace.objects.get(FluxSource, origin_of(chart))
+    if hold := (origin and sources.hold(origin)) or sources.hold(chart):
+        return hold
+    if origin is None:
+        return None
+    # Flux sets this revision before the build, and keeps the old chart after a failure.
+    is_attempted = chart.status.observed_source_artifact_revision == origin.artifact.revision
+    if not is_attempted or not chart.is_ready:
+        return unfetched(chart)
+    return _unchanged_version(trace, chart, origin) if sources.is_ours(origin) else None
+
+
+def _unchanged_version(trace: Trace, chart: FluxSource, origin: FluxSource) -> Hold | None:
+    """Return a hold if Flux ignores a change. By default, it packs each version only once."""
+    since = min(origin.artifact.last_update_time, trace.commit.time or math.inf)
+    if chart.spec.reconcile_strategy == "Revision" or chart.artifact.last_update_time >= since:
+        return None
+    files = (*(f"{chart.spec.chart}/{part}" for part in _CHART_FILES), *chart.spec.values_files)
+    paths = [posixpath.normpath(f"./{file}") for file in files]
+    is_changed = trace.commit.changes(*paths)
+    if is_changed is None:
+        trace.doubts.append(_UNKNOWN_CHANGES)
+    elif not is_changed and trace.commit.has_changed_since(chart.artifact.last_update_time, *paths):
+        trace.doubts.append(
+            f"An earlier change to {chart} is not live, because its version is the same."
+        )
+    if not is_changed:
+        return None
+    words = f"ignores the commit's changes, because its version is still {chart.artifact.revision}"
+    advice = "then raise the version in Chart.yaml, or set reconcileStrategy: Revision"
+    return Hold(chart, words, (), advice, CauseKind.FLUX, Reason.GIVEN_UP)
+
+
+def _before_helm(trace: Trace, release: Release, chart: FluxSource) -> Hold | None:
+    """Return None if Helm's last action has used the present spec, chart and values."""
+    status, ready = release.status, release.condition("Ready")
+    if ready.reason in _WAITING:
+        return unattempted(release)
+    results = (release.condition(name).reason for name in ("Released", "Remediated", "TestSuccess"))
+    if ready.is_false and ready.reason not in results:
+        return failed(release, trace.deadline)
+    # An image has a digest, and a HelmChart has a version.
+    revision = chart.artifact.revision.rpartition("@")[2]
+    has_chart = revision in (status.last_attempted_revision, status.last_attempted_revision_digest)
+    if status.last_attempted_generation != release.metadata.generation or not (
+        has_chart or chart.kind == "ExternalArtifact"
+    ):
+        return unattempted(release)
+    return changed_input(trace, release)[1]
+
+
+def _add_changed(trace: Trace, release: Release, since: float) -> None:
+    """Add the workloads that Helm has changed. The inventory changes only after its end."""
+    for item in _workloads(trace, release):
+        if item.last_applied >= max(since, trace.began):
+            trace.add([item.reference], Hook.BEFORE if HOOK in item.annotations else None)
+
+
+def _workloads(trace: Trace, release: Release) -> list[Workload]:
+    lists = (
+        Listing(f"{kind}s", place) for place in sorted(destinations(release)) for kind in KINDS
+    )
+    found = only(
+        Workload, (item for listing in lists for item in trace.objects.listed(listing) or ())
+    )
+    return [w for w in found if w.applied_by == release.reference and not controller_kind(w)]
