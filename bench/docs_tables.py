@@ -201,6 +201,37 @@ def helm(samples: Samples) -> str:
     )
 
 
+def commits(samples: Samples) -> str:
+    """Return the errors of our command and the usual one, for each tool."""
+    labels = {
+        "not-live": "commits: wrongly reported as up",
+        "failed": "healthy commits: failed",
+        "late": "broken commits: not explained",
+    }
+    tables = []
+    for tool, title in (("flux", "Flux"), ("argo-cd", "Argo CD")):
+        lines = []
+        for key, label in labels.items():
+            row = samples.rows[f"commits/{tool}/{key}"]
+            ours, _ = row.samples.values()
+            totals = best_in_bold(total([row], name) for name in row.samples)
+            lines.append([f"{len(ours)} {label}", *totals])
+        names = samples.rows[f"commits/{tool}/late"].samples
+        tables.append(table((title, *(f"`{name}`" for name in names)), lines))
+    return "\n".join(tables)
+
+
+def commits_cost(samples: Samples) -> str:
+    """Return a paragraph about the times and the requests of `--revision`."""
+    stop, lag, requests = (samples.rows[f"commits/{key}"] for key in ("stop", "lag", "requests"))
+    (ours,) = stop.samples
+    return (
+        f"In the median, a broken commit stops after {stop.figure(ours):.0f} s, "
+        f"and success comes after {lag.figure(ours):.1f} s. "
+        f"A minute of waiting costs up to {requests.figure(ours, 'max'):.0f} requests.\n"
+    )
+
+
 def rollout_cost(samples: Samples) -> str:
     """Return a paragraph about the delay of `precheck rollout`, and the cost of its wait."""
     lag, requests, cpu = (
@@ -274,6 +305,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "costs": costs,
     "rollout": rollout,
     "helm": helm,
+    "commits": commits,
     "migrations": migrations,
     "folders": folders,
     "new_node": new_node,
@@ -281,6 +313,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     # bench/README.md
     "states": states,
     "rollout_cost": rollout_cost,
+    "commits_cost": commits_cost,
     "large": large,
     "runs": runs,
 }

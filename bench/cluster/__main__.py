@@ -9,11 +9,12 @@ import sys
 from bench import session
 from tools.cluster import __main__ as run
 
-from . import helm, large, migrations, new_node, rollout
+from . import commits, helm, large, migrations, new_node, rollout
 
 MEASURES: dict[str, session.Measure] = {
     "rollout": rollout.measure,
     "helm": helm.measure,
+    "commits": commits.measure,
     "migrations": migrations.measure,
     "new-node": new_node.measure,
     "large": large.measure,
