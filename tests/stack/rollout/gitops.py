@@ -36,7 +36,7 @@ class Flux(Shop):
     def __init__(self, snapshot: Snapshot | None = None) -> None:
         super().__init__()
         self.snapshot = snapshot or self.snapshot
-        self.source = self.repository("git", OURS)
+        self.source = self.repository("config", OURS)
         self.apps = self.kustomization("apps", *self.members)
 
     def follow(self, *words: str, root: str = "kustomization/apps", **options) -> Run:
@@ -57,7 +57,7 @@ class Flux(Shop):
         return self.object("GitRepository", name, SOURCES, spec, {"artifact": artifact})
 
     def kustomization(self, name: str, *members: Json, at: str = OURS, **spec) -> Json:
-        spec = {"interval": "10m", "sourceRef": {"kind": "GitRepository", "name": "git"}} | spec
+        spec = {"interval": "10m", "sourceRef": {"kind": "GitRepository", "name": "config"}} | spec
         status = dict.fromkeys(("lastAppliedRevision", "lastAttemptedRevision"), revision(at))
         item = self.object("Kustomization", name, "kustomize.toolkit.fluxcd.io/v1", spec, status)
         self.own(item, *members)

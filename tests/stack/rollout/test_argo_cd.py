@@ -133,12 +133,22 @@ def test_an_earlier_sync_that_is_stuck(has_running_hook):
 
 
 @pytest.mark.parametrize("change", ["", "fetch", "sync", "running sync", "spec"])
-def test_an_application_that_another_one_applies(change):
-    """The commit may change its spec."""
+@pytest.mark.parametrize("form", ["annotation", "label", "chart"])
+def test_an_application_that_another_one_applies(change, form):
+    """The commit may change its spec. For a chart from a registry, only the parent has it."""
     shop = ArgoCd()
     parent = shop.add_application("root", shop.application)
-    tracking = "shop_root:argoproj.io/Application:shop/shop"
-    shop.application["metadata"]["annotations"] = {"argocd.argoproj.io/tracking-id": tracking}
+    metadata = shop.application["metadata"]
+    if form == "label":
+        metadata["labels"] = {"app.kubernetes.io/instance": "root"}
+    else:
+        tracking = "root:argoproj.io/Application:shop/shop"
+        metadata["annotations"] = {"argocd.argoproj.io/tracking-id": tracking}
+    if form == "chart":
+        compared, synced = shop.status["sync"], shop.status["operationState"]["syncResult"]
+        compared["revision"] = synced["revision"] = "2.0.0"
+        for holder in (shop.application["spec"], compared["comparedTo"], synced):
+            holder["source"]["chart"] = "shop"
     if change == "fetch":
         parent["status"]["sync"]["revision"] = OLD
     if change == "sync":

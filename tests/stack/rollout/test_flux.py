@@ -34,7 +34,7 @@ def test_another_commit(other):
     shop.snapshot.forbidden = {"pods"}
     run = shop.follow("--timeout=5m")
     assert (run.status, run.result) == (1, "timeout")
-    assert run.log.count("flux reconcile source git git -n shop") == 1
+    assert run.log.count("flux reconcile source git config -n shop") == 1
     assert "git fetch" in run.log
     assert len(shop.snapshot.requests) <= 5 * 60
 
@@ -116,7 +116,8 @@ def test_a_part_that_lags_behind(change):
 
 
 @pytest.mark.parametrize(
-    ("url", "status"), [("https://git.example/other", 0), ("ssh://git@git.example:22/git.git", 1)]
+    ("url", "status"),
+    [("https://git.example/other", 0), ("ssh://git@git.example:22/config.git", 1)],
 )
 def test_a_child_with_another_source(url, status):
     """It needs our commit only if that source has the same branch."""
@@ -168,7 +169,9 @@ def test_an_input_from_a_sibling(kind):
         release["spec"] = {"chartRef": {"kind": kind, "name": "own"}}
     sibling = shop.kustomization("sibling", item, at=OLD)
     assert shop.follow(SHORT, root="hr/web").result == "timeout"
-    sibling["status"]["lastAppliedRevision"] = revision(OURS)
+    sibling["status"] |= dict.fromkeys(
+        ("lastAppliedRevision", "lastAttemptedRevision"), revision(OURS)
+    )
     assert shop.follow(SHORT, root="hr/web").result == "up"
 
 
@@ -179,11 +182,57 @@ def test_an_object_that_flux_leaves_alone():
     assert "Flux does not update deployment/orders" in shop.follow().notes
 
 
+def test_a_forced_push_back_to_the_last_success():
+    """Flux has applied the dropped commit since, although its health check has not passed."""
+    shop = Flux()
+    shop.apps["status"]["lastAttemptedRevision"] = revision(LATER)
+    shop.report(shop.apps, "Ready", "Unknown", "Progressing")
+    assert shop.follow(SHORT).result == "timeout"
+
+
+@pytest.mark.parametrize(
+    ("artifact", "field", "attempted"),
+    [
+        ("1.18.2", "lastAttemptedRevision", "v1.18.2"),
+        ("1.18.2@sha256:ab", "lastAttemptedRevisionDigest", "sha256:ab"),
+        ("latest@sha256:ab", "lastAttemptedRevisionDigest", "latest@sha256:ab"),
+    ],
+)
+def test_the_forms_of_a_version(artifact, field, attempted):
+    """The source and the HelmRelease may spell it differently."""
+    shop = Flux()
+    shop.helm_release()["status"][field] = attempted
+    shop.chart["status"]["artifact"]["revision"] = artifact
+    assert shop.follow(SHORT).result == "up"
+
+
+@pytest.mark.parametrize(("interval", "seconds"), [("3m", range(220, 260)), ("1h", range(60, 65))])
+def test_a_version_that_is_not_in_the_index(interval, seconds):
+    """It may be new, so the command waits for the next poll, unless that is after the timeout."""
+    shop = Flux()
+    shop.helm_release()
+    shop.snapshot.manifest("HelmRepository", "charts")["spec"]["interval"] = interval
+    shop.report(shop.chart, "Ready", "False", "InvalidChartReference", "no version matching 3.0.0")
+    run = shop.follow()
+    assert run.result == "lasting-cause"
+    assert int(run.seconds) in seconds
+    assert "flux reconcile source helm charts" in run.stdout
+
+
+def test_a_child_that_is_pinned_to_an_earlier_commit():
+    """It is up, with a note."""
+    shop = Flux()
+    shop.repository("tag", OLD)
+    source = {"kind": "GitRepository", "name": "tag"}
+    shop.own(shop.apps, shop.kustomization("child", at=OLD, sourceRef=source))
+    assert "gitrepository/tag still has the earlier commit" in shop.follow(parents=[OLD]).notes
+
+
 def test_a_chart_that_does_not_build():
     """Flux keeps the old chart, and the HelmRelease stays Ready."""
     shop = Flux()
     shop.helm_release()
-    shop.chart["spec"] = {"sourceRef": {"kind": "GitRepository", "name": "git"}}
+    shop.chart["spec"] = {"sourceRef": {"kind": "GitRepository", "name": "config"}}
     shop.chart["status"]["observedSourceArtifactRevision"] = revision(OURS)
     assert "the commit's parent" in shop.follow().notes
     shop.report(shop.chart, "ArtifactInStorage", "True", "Succeeded")

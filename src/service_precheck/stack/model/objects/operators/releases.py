@@ -41,6 +41,7 @@ class SourceSpec(Fields, frozen=True):
 
     type: str = ""
     url: str = ""
+    interval: str = ""
     ref: Mapping[str, str] = {}
     source_ref: ObjectReference = ObjectReference()
     chart: str = ""
@@ -191,6 +192,11 @@ class FluxSource(FluxObject):
         stored = self.condition("ArtifactInStorage")
         is_stored = stored.is_true and stored.observed_generation == self.metadata.generation
         return bool(self.artifact.revision) and (is_stored or self.is_ready)
+
+    @property
+    def interval(self) -> float:
+        """The seconds between two polls."""
+        return _seconds(self.spec.interval)
 
     def is_copy_of(self, other: FluxSource) -> bool:
         """Return True if both are one object, or fetch the same branch."""

@@ -26,6 +26,7 @@ from .trace import Trace, other_cluster, unfollowable
 
 # By default, Argo CD remembers the commit of a branch for at most this many seconds.
 _CACHE_SECONDS = 180
+_INSTANCE = "app.kubernetes.io/instance"
 
 
 def follow_application(trace: Trace, application: Application) -> None:
@@ -36,10 +37,13 @@ def follow_application(trace: Trace, application: Application) -> None:
     if child := next((i for i in children if i.full_kind == application.reference.full_kind), None):
         problem = f"{application} contains other Applications, each with its own commit"
         raise unfollowable(problem, f"follow each of them, such as {child}")
-    if not _branches(application):
+    parent = _parent(trace, application)
+    if not _branches(application) and not (parent and _branches(parent)):
         problem = f"{application} deploys only charts from a registry, so it has no commit"
         raise unfollowable(problem)
-    if hold := _before_sync(trace, application) or _in_parent(trace, application):
+    if hold := (parent and _in_parent(trace, parent, application)) or _before_sync(
+        trace, application
+    ):
         trace.hold(hold)
     elif _has_attempted(trace, application):
         trace.began = application.status.operation_state.started_at
@@ -59,7 +63,9 @@ def _before_sync(trace: Trace, application: Application) -> Hold | None:
         return _source_error(trace, application, errors[0].message, refresh)
     revisions = zip(application.sources, application.status.sync.each, strict=False)
     tips = [Tip(s.branch, s.branch[1], revision) for s, revision in revisions if not s.chart]
-    if application.status.sync.status != "Unknown" and any(map(trace.commit.has_reached, tips)):
+    # For a chart from a registry, the commit is that of the parent.
+    has_commit = not _branches(application) or any(map(trace.commit.has_reached, tips))
+    if has_commit and application.status.sync.status != "Unknown":
         return None
     tips.sort(key=lambda tip: not trace.commit.descends_from(tip.hash))
     words, advice = trace.commit.explain_absence(tips[0] if tips else Tip("", "", ""), refresh)
@@ -96,12 +102,25 @@ def _source_error(trace: Trace, application: Application, message: str, refresh:
     )
 
 
-def _in_parent(trace: Trace, application: Application) -> Hold | None:
+def _parent(trace: Trace, application: Application) -> Application | None:
+    """Return the Application that applies another, or None. Argo CD 2 tracks it by a label."""
+    tracked = tracked_by(application)
+    name = tracked.name if tracked else application.metadata.labels.get(_INSTANCE)
+    for candidate in (application.reference._replace(name=name) if name else None, tracked):
+        parent = trace.parent(Application, candidate)
+        if parent and parent != application and application.reference in parent.products:
+            return parent
+    return None
+
+
+def _in_parent(trace: Trace, parent: Application, application: Application) -> Hold | None:
     """Return a hold while the commit may still change the Application itself."""
-    parent = trace.parent(Application, tracked_by(application))
-    if parent is None or parent == application:
-        return None
-    if _branches(parent).isdisjoint(_branches(application)):
+    own, commits = _branches(application), parent.status.sync.each
+    # The parent may have another name for our branch, such as HEAD.
+    has_commit = any(map(trace.commit.is_contained_in, commits))
+    if own and own.isdisjoint(_branches(parent)) and not has_commit:
+        if any(map(trace.commit.descends_from, commits)):
+            trace.doubts.append(f"{parent} applies {application}, and has an earlier commit.")
         return None
     if hold := _before_sync(trace, parent):
         return hold
@@ -130,6 +149,8 @@ def _follow_without_sync(trace: Trace, application: Application) -> None:
     if not different:
         trace.add(application.products)
         trace.doubts.append("No object differs, so Argo CD has run no sync, and no hook.")
+    if not different and (owner := application.controller):
+        trace.doubts.append(f"If the commit changes {owner}, that change may not be live yet.")
     if not different and operation.phase in FAILED_PHASES:
         trace.doubts.append("The last sync, for an earlier commit, has failed.")
     if operation.phase == "Running" and not any(operation.sync_result.each):

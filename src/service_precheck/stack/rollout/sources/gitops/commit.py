@@ -91,10 +91,7 @@ class Commit:
             return f"has not fetched {self} yet", poll
         words = f"has {tip.branch or 'its source'} at {tip.hash[:7]}, not at {self}"
         if not self.time:
-            return (
-                words,
-                f"{poll}; if that commit is newer, run git fetch in a clone, and retry there",
-            )
+            return words, f"{poll}; if that commit is newer, retry in a clone after git fetch"
         if git.is_known(_remote(tip.branch)) and not self._is_pushed(tip.branch):
             return words, f"check that you have pushed {self} to {tip.branch}; {poll}"
         if not git.is_known(tip.hash) and tip.hash not in self.parents:

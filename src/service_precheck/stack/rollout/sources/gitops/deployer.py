@@ -37,7 +37,8 @@ class GitOps:
     def release(self, cluster: Source) -> Release:
         """Return the part of the release that the commit has reached. Raises UsageError."""
         root = self._root
-        trace = Trace(self._commit, Objects(cluster, self._forbidden), self._start, self._deadline)
+        objects = Objects(cluster, self._forbidden)
+        trace = Trace(self._commit, objects, self._start, cluster.now(), self._deadline)
         if root.kind == "application":
             application = trace.objects.get(Application, root)
             follow_application(trace, _existing(application, root, "argocd"))

@@ -21,13 +21,14 @@ from .objects import Objects
 class Trace:
     """One look at a commit.
 
-    start, deadline: the cluster's times at which the command has begun, and will time out.
+    start, now, deadline: the cluster's times of the command's start, this look, and the timeout.
     began: the time at which the tool has taken up the commit, or 0.
     """
 
     commit: Commit
     objects: Objects
     start: float
+    now: float
     deadline: float
     began: float = 0
     members: dict[Reference, Member] = field(default_factory=dict)

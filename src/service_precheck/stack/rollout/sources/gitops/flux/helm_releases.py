@@ -27,7 +27,7 @@ from service_precheck.stack.why.reading.containers import controller_kind
 from service_precheck.stack.why.reading.releases import destinations
 from service_precheck.stack.why.reading.requests import only
 
-from .holds import failed, missing, unattempted
+from .holds import command, failed, missing, unattempted
 from .inputs import changed_input
 from .sources import Sources, unfetched
 
@@ -81,15 +81,30 @@ def follow_helm(trace: Trace, sources: Sources, release: Release) -> bool:
 
 def _chart_hold(trace: Trace, sources: Sources, chart: FluxSource) -> Hold | None:
     origin = trace.objects.get(FluxSource, origin_of(chart))
-    if hold := (origin and sources.hold(origin)) or sources.hold(chart):
-        return hold
     if origin is None:
-        return None
+        hold = sources.hold(chart)
+        return hold and _until_next_index(trace, chart, hold)
+    if hold := sources.hold(origin) or sources.hold(chart):
+        return hold
     # Flux sets this revision before the build, and keeps the old chart after a failure.
     is_attempted = chart.status.observed_source_artifact_revision == origin.artifact.revision
     if not is_attempted or not chart.is_ready:
         return unfetched(chart)
     return _unchanged_version(trace, chart, origin) if sources.is_ours(origin) else None
+
+
+def _until_next_index(trace: Trace, chart: FluxSource, hold: Hold) -> Hold:
+    """Return a hold that does not stop the command while the next poll may find a new version."""
+    written = chart.spec.source_ref
+    name = source_reference(written.kind, chart.namespace, written.name)
+    if written.kind != "HelmRepository" or trace.objects.is_forbidden(name):
+        return hold
+    index = trace.objects.get(FluxSource, name)
+    if index is None or index.spec.type == "oci" or hold.reason is not Reason.FAILED_SYNC:
+        return hold
+    is_due = trace.now < chart.last_applied + index.interval < trace.deadline
+    advice = f"if the version is new, run {command('reconcile', index)}"
+    return replace(hold, advice=advice, reason=Reason.OTHER if is_due else hold.reason)
 
 
 def _unchanged_version(trace: Trace, chart: FluxSource, origin: FluxSource) -> Hold | None:
@@ -121,14 +136,18 @@ def _before_helm(trace: Trace, release: Release, chart: FluxSource) -> Hold | No
     results = (release.condition(name).reason for name in ("Released", "Remediated", "TestSuccess"))
     if ready.is_false and ready.reason not in results:
         return failed(release, trace.deadline)
-    # An image has a digest, and a HelmChart has a version.
-    revision = chart.artifact.revision.rpartition("@")[2]
-    has_chart = revision in (status.last_attempted_revision, status.last_attempted_revision_digest)
-    if status.last_attempted_generation != release.metadata.generation or not (
-        has_chart or chart.kind == "ExternalArtifact"
-    ):
+    attempted = (status.last_attempted_revision, status.last_attempted_revision_digest)
+    has_chart = _version(chart.artifact.revision) in map(_version, attempted)
+    if status.last_attempted_generation != release.metadata.generation:
+        return unattempted(release)
+    if not has_chart and chart.kind != "ExternalArtifact":
         return unattempted(release)
     return changed_input(trace, release)[1]
+
+
+def _version(revision: str) -> str:
+    """Return an image's digest, or a chart's version. A tag and Chart.yaml may differ by a `v`."""
+    return revision.rpartition("@")[2].removeprefix("v")
 
 
 def _add_changed(trace: Trace, release: Release, since: float) -> None:

@@ -16,6 +16,7 @@ _KINDS = {
     "OCIRepository": "source oci",
     "Bucket": "source bucket",
     "HelmChart": "source chart",
+    "HelmRepository": "source helm",
 }
 
 

@@ -4,6 +4,8 @@ By default, a changed ConfigMap or Secret takes effect only at the release's nex
 status shows that, so we compare the times.
 """
 
+import re
+
 from service_precheck.stack.inputs.requests import Listing
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.events import Event
@@ -17,7 +19,7 @@ from .holds import command
 
 def changed_input(trace: Trace, release: Release) -> tuple[float, Hold | None]:
     """Return when Git has last changed an input, and a hold if Flux has not read it since."""
-    times = {item: _changed_at(trace, item) for item in release.inputs}
+    times = {item: _changed_at(trace, release, item) for item in release.inputs}
     hold = None
     if item := next((item for item in times if times[item] > release.attempt_began), None):
         advice = f"it waits for its interval; to go on now, run {command('reconcile', release)}"
@@ -25,10 +27,14 @@ def changed_input(trace: Trace, release: Release) -> tuple[float, Hold | None]:
     return max(times.values(), default=0), hold
 
 
-def _changed_at(trace: Trace, item: Reference) -> float:
+def _changed_at(trace: Trace, release: Release, item: Reference) -> float:
     """Return when a Kustomization has last changed an input, or 0 if none has applied it."""
     parent = trace.objects.applier(item)
     if parent is None:
+        return 0
+    is_changed_too = release.applied_by == parent.reference and release.last_applied >= trace.began
+    if item.kind == "secret" and is_changed_too:
+        # Flux applies the Secret before the release, but its event may come after the attempt.
         return 0
     # We never request a Secret, but the Kustomization's events list what it has changed.
     listing = Listing("events", parent.namespace, fields="involvedObject.kind=Kustomization")
@@ -40,6 +46,9 @@ def _changed_at(trace: Trace, item: Reference) -> float:
         return 0
     if item.kind == "configmap":
         return max((other.last_applied for other in found), default=0)
-    lines = {f"Secret/{item.namespace}/{item.name} {verb}" for verb in ("created", "configured")}
-    events = only(Event, found)
-    return max((e.time for e in events if lines & set(e.message.splitlines())), default=0)
+    change = re.compile(
+        rf"Secret/{re.escape(f'{item.namespace}/{item.name}')} (created|configured)"
+    )
+    return max(
+        (event.time for event in only(Event, found) if change.search(event.message)), default=0
+    )

@@ -48,10 +48,14 @@ def health_check(release: Release) -> Hold | None:
 def _has_passed(release: Release, revision: str, since: float = 0) -> bool:
     """Return True if an attempt at a revision has succeeded after a time."""
     status = release.status
-    is_observed = status.observed_generation == release.metadata.generation
+    if status.observed_generation != release.metadata.generation:
+        return False
+    # A forced push may return to the last success, after Flux has applied another commit.
+    last = [entry.metadata.revision for entry in status.history[:1]]
+    if {status.last_applied_revision, status.last_attempted_revision, *last} != {revision}:
+        return False
     successes = (e for e in status.history if e.last_reconciled_status == "ReconciliationSucceeded")
-    is_recent = not since or release.is_ready or any(e.last_reconciled >= since for e in successes)
-    return is_observed and status.last_applied_revision == revision and is_recent
+    return not since or release.is_ready or any(e.last_reconciled >= since for e in successes)
 
 
 def _is_checking(release: Release, revision: str) -> bool:

@@ -5,7 +5,8 @@ from functools import cache
 
 from service_precheck.stack.model.objects.operators.releases import FluxSource
 from service_precheck.stack.rollout.holds import Hold
-from service_precheck.stack.rollout.sources.gitops.commit import Commit, Tip
+from service_precheck.stack.rollout.sources.gitops.commit import Tip
+from service_precheck.stack.rollout.sources.gitops.trace import Trace
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 
@@ -25,8 +26,8 @@ def tip_in(origin: str, source: FluxSource) -> Tip:
 class Sources:
     """The sources during one look. The commit belongs to the repository `ours`."""
 
-    def __init__(self, commit: Commit, ours: FluxSource) -> None:
-        self._commit = commit
+    def __init__(self, trace: Trace, ours: FluxSource) -> None:
+        self._commit, self._doubts = trace.commit, trace.doubts
         self._ours = ours
         # Many releases share a source, and each check may run Git.
         self.hold = cache(self._hold)
@@ -37,9 +38,12 @@ class Sources:
 
     def _hold(self, source: FluxSource) -> Hold | None:
         """Return None if a source has the commit. Any other must only match its spec."""
-        if not self.is_ours(source):
-            return None if source.has_current_artifact else unfetched(source)
         tip = tip_in(source.origin, source)
+        if not self.is_ours(source):
+            # A pipeline may build an image from our repository, or a tag may name an old commit.
+            if self._commit.descends_from(tip.hash) and not self._commit.is_contained_in(tip.hash):
+                self._doubts.append(f"{source} still has the earlier commit {tip.hash[:7]}.")
+            return None if source.has_current_artifact else unfetched(source)
         if self._commit.has_reached(tip):
             return None
         if source.is_suspended:

@@ -24,7 +24,7 @@ def follow_release(trace: Trace, root: Release) -> None:
     if root.spec.kube_config:
         raise other_cluster(root.reference)
     ours = _repository(trace, root)
-    sources = Sources(trace.commit, ours)
+    sources = Sources(trace, ours)
     if not sources.hold(ours):
         trace.began = ours.artifact.last_update_time
     _Tree(trace, sources).reach(root)
@@ -42,6 +42,7 @@ def _repository(trace: Trace, root: Release) -> FluxSource:
         parent = trace.objects.get(Release, root.applied_by)
         chart = trace.objects.get(FluxSource, chart_of(root))
         names = [parent.fetches_from if parent else None, origin_of(chart) if chart else None]
+        names += [chart.reference] if chart and chart.origin else []
     found = list(filter(None, (trace.objects.get(FluxSource, name) for name in names)))
     if not found and names[0]:
         raise unfollowable(f"the source {names[0]} does not exist", "create it first")
@@ -157,10 +158,8 @@ class _Tree:
         if absent := [name for name, other in needed.items() if other is None]:
             return missing(release, absent[0])
         if release in reachable(release, self._dependencies):
-            words, advice = (
-                "waits for itself through dependsOn",
-                "then remove one entry of the cycle",
-            )
+            words = "waits for itself through dependsOn"
+            advice = "then remove one entry of the cycle"
             return Hold(release, words, (), advice, CauseKind.CYCLE, Reason.CYCLE)
         awaited = [other for other in filter(None, needed.values()) if not self._is_done(other)]
         for other in awaited:
@@ -169,9 +168,8 @@ class _Tree:
         words = "has not noticed yet that its dependencies are ready"
         if awaited:
             words = f"waits for {first_few(list(map(str, awaited)))}"
-        return Hold(
-            release, words, (release.condition("Ready").message,), is_fallback=bool(awaited)
-        )
+        quotes = (release.condition("Ready").message,)
+        return Hold(release, words, quotes, is_fallback=bool(awaited))
 
     def _dependencies(self, release: Release) -> list[Release | None]:
         return [self._objects.get(Release, name) for name in release.depends_on]
