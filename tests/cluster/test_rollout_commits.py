@@ -4,14 +4,16 @@ import json
 import os
 import re
 import shlex
+import time
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 
 import pytest
 
 from harness.action import Runner
 from harness.cluster.charts import shop
 from harness.cluster.commits.cases import BLIND, CASES, app, argo_cd
-from harness.cluster.commits.trial import begun, verdicts
+from harness.cluster.commits.trial import REFRESH, begun, verdicts
 from harness.cluster.helpers import new, until
 from tools.cluster import flux
 from tools.cluster.settings import BIN
@@ -80,6 +82,31 @@ def test_a_later_commit(cluster, name, tmp_path):
         assert done.status == 1
         assert "git fetch" in done.stderr
         assert trial.run(trial.command(revision=later[:7]), tmp_path).status == 0
+
+
+def test_an_application_that_another_one_applies(cluster):
+    """The commit changes only the child's path. The child fetches it long before its parent."""
+
+    def child(path):
+        source = {"repoURL": "REPOSITORY", "path": path, "targetRevision": "main"}
+        return {"children/shop.yaml": argo_cd({}, source=source).bootstrap}
+
+    def refresh_parent(trial):
+        time.sleep(15)
+        cluster.kubectl("-n=argocd", "annotate", f"{trial.root}-root", REFRESH)
+
+    source = {"repoURL": "REPOSITORY", "path": "children", "targetRevision": "main"}
+    case = argo_cd(
+        child("new") | app(*shop(2), folder="new"),
+        before=child("apps") | app(*shop(1)),
+        source=source,
+    )
+    bootstrap = case.bootstrap.replace('"name": "NAMESPACE"', '"name": "NAMESPACE-root"')
+    with begun(cluster, "parent", replace(case, bootstrap=bootstrap, then=refresh_parent)) as trial:
+        (verdict,) = verdicts(trial, lambda _: [trial.command()])
+        cluster.kubectl("-n=argocd", "delete", f"{trial.root}-root", "--wait=false")
+    assert verdict.done.status == 0, verdict
+    assert verdict.was_live, verdict
 
 
 def test_an_ingress_without_an_address(cluster):

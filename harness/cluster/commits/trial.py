@@ -24,6 +24,7 @@ from tools.cluster.settings import kubeconfig
 # The tool learns of a push this many seconds after the commands have started.
 FETCH_DELAY_SECONDS = 4
 TIMEOUT_SECONDS = 300
+REFRESH = "argocd.argoproj.io/refresh=normal"
 _SETTLE_SECONDS = 5
 # Our own cases set this variable in the pods, directly or through the value `version`.
 _VERSION = re.compile(r'(?:"VERSION",\s+"value": "|"version": |"version: )(\d)')
@@ -106,8 +107,9 @@ class Trial:
     def notify(self) -> None:
         """Do what a webhook would."""
         if self.case.is_argo_cd:
-            refresh = ("--overwrite", "argocd.argoproj.io/refresh=normal")
-            self.namespace.cluster.kubectl("-n=argocd", "annotate", self.root, *refresh)
+            self.namespace.cluster.kubectl(
+                "-n=argocd", "annotate", self.root, "--overwrite", REFRESH
+            )
         else:
             self.repository.notify_flux("gitrepositories,ocirepositories")
 
