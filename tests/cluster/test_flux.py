@@ -384,7 +384,7 @@ def test_the_guide_to_helm(
     namespace = shop.namespace
     restrict(namespace)
     page = section(guide("gitops"), "Gates with Flux")
-    folder = repository_of(guide("gitops"), tmp_path)
+    folder = repository_of(section(guide("gitops"), "Add gates"), tmp_path)
     hook = labelled(restricted_pod("true"), "Job")
     hook["metadata"]["annotations"] = {"helm.sh/hook": "pre-install"}
     hook["spec"]["template"]["metadata"]["labels"] = {"app": "hook"}

@@ -45,7 +45,7 @@ def _repository(
     namespace: Namespace, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[None]:
     """Work in the guide's repository. Afterwards, remove the Applications and the policy."""
-    monkeypatch.chdir(repository_of(guide("gitops"), tmp_path))
+    monkeypatch.chdir(repository_of(section(guide("gitops"), "Add gates"), tmp_path))
     for file in Path("argo-cd").iterdir():
         file.write_text(
             file.read_text().replace("https://git.example/shop.git", Path.cwd().as_uri())
