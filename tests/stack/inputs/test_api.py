@@ -148,7 +148,8 @@ def test_the_custom_kinds():
 @pytest.mark.parametrize(
     ("second_page", "message"),
     [
-        (TimeoutError, "cannot list pods: .* within 60 s"),
+        # The other threads then fail at once, so the error may name another kind.
+        (TimeoutError, "cannot list .* within 60 s"),
         (ConnectionResetError, "kubectl proxy has ended"),
         (lambda: Response({"message": "pods is forbidden"}, 403), "pods is forbidden.*role view"),
         (lambda: Response({"message": "Unauthorized"}, 401), "rejects your credentials"),
