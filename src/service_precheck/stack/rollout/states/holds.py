@@ -17,14 +17,11 @@ def hold_statuses(
 ) -> dict[Reference, Status]:
     """Return the statuses. A fallback has no step while anything else explains the wait."""
     is_explained = any(item.steps for item in members) or not all(h.is_fallback for h in holds)
-    return {
-        hold.resource.reference: Status(
-            State.NOT_UP,
-            hold.resource,
-            () if hold.is_fallback and is_explained else [_step(cluster, hold)],
-        )
-        for hold in holds
-    }
+    statuses = {}
+    for hold in holds:
+        steps = [] if hold.is_fallback and is_explained else [_step(cluster, hold)]
+        statuses[hold.resource.reference] = Status(State.NOT_UP, hold.resource, steps)
+    return statuses
 
 
 def _step(cluster: Cluster, hold: Hold) -> Step:

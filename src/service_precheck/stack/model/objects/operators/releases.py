@@ -51,9 +51,8 @@ class SourceSpec(Fields, frozen=True):
     @property
     def branch(self) -> tuple[str, set[str]]:
         """The repository and the branch or the version, in one spelling."""
-        return repository_in(self.url), {
-            name.removeprefix("refs/heads/") for name in self.ref.values()
-        }
+        names = {name.removeprefix("refs/heads/") for name in self.ref.values()}
+        return repository_in(self.url), names
 
 
 class ChartTemplate(Fields, frozen=True):
@@ -236,9 +235,9 @@ class Release(FluxObject):
         is_idle = not self.condition("Reconciling").is_present
         if is_idle and self.last_reported > ready.last_transition_time + 1:
             return self.last_reported
-        took = self.status.last_attempted_release_action_duration or "".join(
-            entry.last_reconciled_duration for entry in self.status.history[:1]
-        )
+        took = self.status.last_attempted_release_action_duration
+        if not took and self.status.history:
+            took = self.status.history[0].last_reconciled_duration
         return ready.last_transition_time - int(_seconds(took))
 
     @property

@@ -158,10 +158,8 @@ def _add_changed(trace: Trace, release: Release, since: float) -> None:
 
 
 def _workloads(trace: Trace, release: Release) -> list[Workload]:
-    lists = (
-        Listing(f"{kind}s", place) for place in sorted(destinations(release)) for kind in KINDS
-    )
-    found = only(
-        Workload, (item for listing in lists for item in trace.objects.listed(listing) or ())
-    )
+    found: list[Workload] = []
+    for namespace in sorted(destinations(release)):
+        for kind in KINDS:
+            found += only(Workload, trace.objects.listed(Listing(f"{kind}s", namespace)) or ())
     return [w for w in found if w.applied_by == release.reference and not controller_kind(w)]

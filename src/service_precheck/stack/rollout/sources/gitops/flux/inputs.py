@@ -4,8 +4,6 @@ By default, a changed ConfigMap or Secret takes effect only at the release's nex
 status shows that, so we compare the times.
 """
 
-import re
-
 from service_precheck.stack.inputs.requests import Listing
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.events import Event
@@ -46,9 +44,9 @@ def _changed_at(trace: Trace, release: Release, item: Reference) -> float:
         return 0
     if item.kind == "configmap":
         return max((other.last_applied for other in found), default=0)
-    change = re.compile(
-        rf"Secret/{re.escape(f'{item.namespace}/{item.name}')} (created|configured)"
+    name = f"Secret/{item.namespace}/{item.name}"
+    lines = (f"{name} created", f"{name} configured")
+    changes = (
+        event for event in only(Event, found) if any(line in event.message for line in lines)
     )
-    return max(
-        (event.time for event in only(Event, found) if change.search(event.message)), default=0
-    )
+    return max((event.time for event in changes), default=0)
