@@ -3,6 +3,7 @@
 import io
 import json
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from email.utils import formatdate
 from urllib.parse import parse_qsl
@@ -148,8 +149,7 @@ def test_the_custom_kinds():
 @pytest.mark.parametrize(
     ("second_page", "message"),
     [
-        # The other threads then fail at once, so the error may name another kind.
-        (TimeoutError, "cannot list .* within 60 s"),
+        (TimeoutError, "cannot list pods: .* within 60 s"),
         (ConnectionResetError, "kubectl proxy has ended"),
         (lambda: Response({"message": "pods is forbidden"}, 403), "pods is forbidden.*role view"),
         (lambda: Response({"message": "Unauthorized"}, 401), "rejects your credentials"),
@@ -163,8 +163,13 @@ def test_the_custom_kinds():
     ],
     ids=["timeout", "ended", "forbidden", "login", "expired", "refused", "gateway", "portal"],
 )
-def test_a_page_fails(second_page, message):
+def test_a_page_fails(monkeypatch, second_page, message):
     """No command continues with half of the pods. Only a missing permission blames the role."""
+    # After a timeout, the requests of other threads would fail, too.
+    monkeypatch.setattr(
+        f"{read_cluster.__module__}.ThreadPoolExecutor", lambda *_: ThreadPoolExecutor(1)
+    )
+    monkeypatch.setattr("service_precheck.stack.why.reading.replies.AT_ONCE", 1)
     for read in (read_cluster, lambda api, name: Requests(api, [name], logs=False)):
         proxy = FakeProxy({PODS: [page("first", **{"continue": TOKEN}), second_page()]})
         with pytest.raises(UsageError, match=message) as raised:
