@@ -13,8 +13,8 @@ from concurrent.futures import ThreadPoolExecutor
 from enum import StrEnum
 
 from image.root import PYTHON
-from service_precheck.auto import one_minute
 from service_precheck.engine.state import ExitStatus
+from service_precheck.targets import waivers
 
 from . import further_states, server_states
 from .competitors import DEFAULT_GATE, GATE, STRICT_GATE, STRICT_WAIT4X, USUAL, WAIT4X, Programs
@@ -28,7 +28,7 @@ UNIT = "wrong verdicts"
 WAIT_SECONDS = 10
 # A client that must succeed gets more time, because the machine may be busy.
 USABLE_CLIENT_SECONDS = 60
-DEFAULT_GATE_SECONDS = one_minute.SECONDS + 10
+DEFAULT_GATE_SECONDS = waivers.SECONDS + 10
 # The exit statuses of the gate and wait4x for "ready" and "not ready". Others mean an error here.
 STATUSES = dict.fromkeys((DEFAULT_GATE, STRICT_GATE, WAIT4X, STRICT_WAIT4X), (0, 1, 124))
 # The gate gets the application's URL in this variable.

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 
 from service_precheck.arguments import ENV_FILE, variable
-from service_precheck.auto.ports import with_protocols
+from service_precheck.auto.planning.ports import with_protocols
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
 from service_precheck.core.file_settings import DOTENV_FILES, NO_FILES, FileSettings
 from service_precheck.core.runtime import Caller
@@ -117,7 +117,7 @@ def _read_files(texts: list[str], builder: Builder) -> FileSettings:
     environment = builder.variables.environment
     files = NO_FILES
     if paths := _named_files(texts, builder):
-        from service_precheck.auto.files import read_files  # noqa: PLC0415 it loads libraries
+        from service_precheck.auto.planning.files import read_files  # noqa: PLC0415 it loads libraries
 
         files = read_files(paths, environment)
     unnamed = () if environment.get(variable(ENV_FILE)) else _unnamed_dotenv_files(paths)
@@ -158,11 +158,12 @@ def expanded(root: Group, environment: Mapping[str, str], caller: Caller = Calle
     The discovered ones replace `auto`, and `HOST:PORT` gets the protocol of its port. Raises
     UsageError if `auto` finds no server, or a broken address. This may try a port at `localhost`.
     """
-    if root.has_auto:
-        from service_precheck.auto.expand import expand  # noqa: PLC0415 only auto needs it
+    root = root.replace(members=tuple(map(with_protocols, root.members)))
+    if not root.has_auto:
+        return root
+    from service_precheck.auto.planning.expand import expand  # noqa: PLC0415 only auto needs it
 
-        root = expand(root, environment, caller)
-    return root.replace(members=tuple(map(with_protocols, root.members)))
+    return expand(root, environment, caller)
 
 
 def builder_for(variables: Variables, *, probed: bool, allows_skipping: bool = False) -> Builder:
@@ -178,9 +179,9 @@ def _for_variable(
     environment: Mapping[str, str],
     validate: Validate,
 ) -> Node | None:
-    from service_precheck.auto import login_targets  # noqa: PLC0415 only env(NAME) needs discovery
+    from service_precheck.auto.planning import for_variable  # noqa: PLC0415 it loads discovery
 
-    return login_targets.for_variable(template, variables, environment, validate)
+    return for_variable.for_variable(template, variables, environment, validate)
 
 
 def _read(argument: str, builder: Builder) -> Node:

@@ -12,8 +12,8 @@ import pytest
 from harness.cluster.helpers import Namespace, Object, gate_result, new, until
 from harness.cluster.rotation import OLD_PASSWORD, PASSWORD, client, secret, start_postgres
 from harness.cluster.workloads import OURS
-from service_precheck.auto.one_minute import SkipReason
 from service_precheck.engine.state import ExitStatus
+from service_precheck.targets.waivers import SkipReason
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.usefixtures("services")]
 

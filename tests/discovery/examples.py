@@ -1,5 +1,6 @@
 """An application's settings as one line of text, and the targets that the gate builds from them."""
 
+from service_precheck.auto.probes.procedure import plan_of
 from service_precheck.core.runtime import Caller
 from service_precheck.reading import expanded, parse_all
 from service_precheck.targets.common_options import ON_TIMEOUT, TIMEOUT
@@ -44,5 +45,5 @@ def spelled(targets: list[Target]) -> str:
 
 def doubt_in(target: Target) -> str:
     """Return the warning about a password that the gate withholds from a target, or ""."""
-    no_login = target.inference and target.inference.no_login
+    no_login = plan_of(target).no_login
     return no_login.warning if no_login and no_login.is_certain else ""

@@ -2,6 +2,7 @@
 
 import pytest
 
+from service_precheck.auto.probes.procedure import plan_of
 from service_precheck.connections.demands import Tls
 from service_precheck.targets.groups import leaves
 from tests.discovery.examples import PG, SHOP, nodes
@@ -52,4 +53,6 @@ def test_the_code_may_verify_less(settings):
 
 
 def named_checks(settings):
-    return {leaf.inference.named_check for node in nodes(settings, "auto") for leaf in leaves(node)}
+    return {
+        plan_of(leaf).verification.mode for node in nodes(settings, "auto") for leaf in leaves(node)
+    }

@@ -2,7 +2,7 @@
 
 import pytest
 
-from service_precheck.auto.found_targets import discover
+from service_precheck.auto.planning.found_targets import discover
 from service_precheck.core.errors import UsageError
 from service_precheck.reading import parse
 from service_precheck.targets import auto

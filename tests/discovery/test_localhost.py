@@ -7,7 +7,7 @@ import pytest
 
 from harness.ports import free_port
 from harness.process import call
-from service_precheck.auto import localhost
+from service_precheck.auto.planning import localhost
 from service_precheck.core.causes import Cause
 from service_precheck.core.runtime import Caller
 from service_precheck.core.verdict import Verdict

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from harness.process import call
+from service_precheck.auto.probes.procedure import plan_of
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.inference import Check
 from tests.discovery.examples import (
     LOGIN,
     PG,
@@ -189,9 +189,7 @@ def test_without_a_login(settings: str) -> None:
     """If no setting has the server's password, both forms check it without a login."""
     for targets in both(settings):
         assert spelled(targets) == WITHOUT_LOGIN[settings]
-        assert all(
-            target.inference and target.inference.check is Check.ANSWER for target in targets
-        )
+        assert not any(plan_of(target).logs_in for target in targets)
 
 
 @pytest.mark.parametrize(

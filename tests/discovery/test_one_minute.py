@@ -2,6 +2,8 @@
 
 import pytest
 
+from service_precheck.auto.planning.writers import Writes
+from service_precheck.auto.probes.procedure import plan_of
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import LATE_RESTART_SECONDS
@@ -10,7 +12,6 @@ from service_precheck.report import words
 from service_precheck.report.termination import TerminationLog
 from service_precheck.system import environment
 from service_precheck.targets.groups import leaves
-from service_precheck.targets.inference import Writes
 from tests.discovery.examples import LOGIN, SHOP, nodes
 from tests.discovery.simulated import (
     CREATABLE,
@@ -205,7 +206,8 @@ def test_the_marks_of_a_replica(settings, writes):
     """`env(NAME)` never asks about writes."""
     (found,) = nodes(settings, "auto")
     (named,) = nodes(settings, f"env({settings.partition('=')[0]})")
-    assert {target.use.writes for target in leaves(found)} == {writes}
+    assert {target.expects_writes for target in leaves(found)} == {writes is not Writes.NO}
+    assert {plan_of(target).is_main for target in leaves(found)} == {writes is Writes.YES}
     assert not any(target.expects_writes for target in leaves(named))
 
 

@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 
-from service_precheck.auto.found_targets import discover
+from service_precheck.auto.planning.found_targets import discover
 from service_precheck.core.errors import UsageError
 from service_precheck.core.text import percent_decoded
 from service_precheck.reading import expanded, parse_all

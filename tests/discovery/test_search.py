@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.auto.found_targets import Discovery, discover
+from service_precheck.auto.planning.found_targets import Discovery, discover
 from service_precheck.discovery.servers.search import MAX_TARGETS
 from service_precheck.reading import parse
 from service_precheck.targets import auto

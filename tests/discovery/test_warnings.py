@@ -14,6 +14,7 @@ from harness.fixtures import Enter
 from harness.process import call, run
 from harness.sockets import Server, answer, close, hang, say
 from service_precheck import Monitor, wait
+from service_precheck.auto.probes.procedure import plan_of
 from service_precheck.stack.model.containers import gate_log
 from service_precheck.targets.groups import leaves
 from tests.discovery.examples import PG, SHOP, doubt_in, nodes
@@ -138,10 +139,8 @@ def test_the_hosts_in_a_list_share_one_warning(enter: Enter) -> None:
 def test_a_string_that_fits_three_databases() -> None:
     """No variable has only the password, so the target in the warning names the driver."""
     settings = "STORE=Server=db;User=app;Password=pw;Database=shop"
-    inference = next(leaves(nodes(settings, "auto")[0])).inference
-    assert inference
-    assert inference.no_login
-    assert "write dotnet:mysql:env(STORE)," in inference.no_login.warning
+    plan = plan_of(next(leaves(nodes(settings, "auto")[0])))
+    assert "write dotnet:mysql:env(STORE)," in plan.no_login.warning
     assert next(leaves(nodes(settings, "dotnet:mysql:env(STORE)")[0])).has_password()
 
 
@@ -187,7 +186,7 @@ def test_a_written_demand_for_tls_is_a_doubt(url: str, written: str, logs_in: bo
     """The user may know that the application's code demands it."""
     *_, found = nodes(f"SERVER_URL={url}", "auto", written)
     assert found.has_credentials() == logs_in
-    assert logs_in or "demands more security" in found.inference.no_login.warning
+    assert logs_in or "demands more security" in plan_of(found).no_login.warning
 
 
 @pytest.mark.parametrize(
@@ -202,4 +201,4 @@ def test_no_target_undoes_login_false(targets: list[str]) -> None:
 def test_an_empty_account_may_be_the_default_one() -> None:
     """With such a URL, kombu logs in as guest."""
     (found,) = nodes("BROKER_URL=amqp://:@mq//", "auto")
-    assert not found.inference.empty_password
+    assert not plan_of(found).empty_password

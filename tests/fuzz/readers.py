@@ -16,7 +16,7 @@ from service_precheck.arguments import (
     WAIT_FOR,
     read_gate_arguments,
 )
-from service_precheck.auto.found_targets import discover
+from service_precheck.auto.planning.found_targets import discover
 from service_precheck.catalogue.lookup import BACKING_SERVICES
 from service_precheck.cli import graph, lint
 from service_precheck.cli.annotations import TARGETS_FILE, unparsed_targets

@@ -6,7 +6,6 @@ import pytest
 
 from harness.builders import Json, annotated, workload
 from service_precheck.arguments import WAIT_FOR
-from service_precheck.auto.one_minute import SkipReason
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.report.termination import TerminationLog
@@ -18,6 +17,7 @@ from service_precheck.stack.model.containers.gate_log import read_termination_lo
 from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.start.startup import Startup
+from service_precheck.targets.waivers import SkipReason
 from tests.report import states
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import UP, expect

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from service_precheck.auto.found_targets import discover
+from service_precheck.auto.planning.found_targets import discover
 from service_precheck.core.errors import UsageError
 from service_precheck.reading import parse, parse_all
 from service_precheck.targets.auto import merged

@@ -4,18 +4,18 @@ import os
 from collections.abc import Mapping
 
 from service_precheck.arguments import ENV_FILE, FROM
-from service_precheck.auto.expand import discover_here
-from service_precheck.auto.localhost import Surroundings
-from service_precheck.auto.ports import with_protocols
+from service_precheck.auto.planning.expand import discover_here
+from service_precheck.auto.planning.localhost import Surroundings
+from service_precheck.auto.planning.ports import with_protocols
 from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
-from service_precheck.report.explanation import explained, explained_auto
 from service_precheck.system.environment import detect_runtime
 from service_precheck.targets.auto import merged
 from service_precheck.targets.masking import mask
 from service_precheck.targets.option import Option
 from service_precheck.targets.values import PATH
 
+from .explanation import explained, explained_auto
 from .printing import print_result
 from .syntax import Syntax
 
@@ -43,7 +43,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
             raise invalid(f"cannot read {mask(path)}")
         # The /etc/hosts of this machine does not matter for the pod.
         files = Files(path, os.devnull)
-    root = request.root
+    root = request.root.replace(members=tuple(map(with_protocols, request.root.members)))
     written, of_auto = root.members, []
     if root.has_auto:
         auto = merged(root.members)
@@ -51,5 +51,5 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         where = Surroundings(detect_runtime(request.environment), is_closed=lambda _: False)
         found, errors, _, advice = discover_here(root, request.environment, where)
         written, of_auto = found.written, [explained_auto(auto, found, errors, advice)]
-    blocks = [*(explained(with_protocols(node), files) for node in written), *of_auto]
+    blocks = [*(explained(node, files) for node in written), *of_auto]
     return print_result("\n\n".join(map("\n".join, blocks)) + "\n", 0)

@@ -246,8 +246,8 @@ class Gate:
         rejected_for = leaf.checked - self._rejected_since.get(leaf, leaf.checked)
         patience = RESTART_SECONDS if is_restarted else LATE_RESTART_SECONDS
         is_rejected = target.has_password_from_variable and rejected_for >= patience
-        has_settings = target.found_in or (target.inference and target.inference.settings)
-        is_unproven = not (leaf.has_worked or leaf.skip_reason or verdict.cause in _AFTER_LOGIN)
+        has_settings = target.found_in or target.settings
+        is_unproven = not (leaf.has_worked or leaf.waiver or verdict.cause in _AFTER_LOGIN)
         is_late = is_restarted and leaf.checked - self.begun >= LATE_RESTART_SECONDS
         if not (is_rejected or (has_settings and is_unproven and is_late)):
             return False

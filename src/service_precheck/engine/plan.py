@@ -64,8 +64,8 @@ class LeafPlan(NodePlan):
         super().__init__(target, goal, optional=optional, skippable=skippable)
         self.target: Final = target
         # True if `auto` has found the target. Even without a timeout, our own limits skip it.
-        self.is_guess: Final = allows_skipping and bool(target.found_in)
-        self.has_one_minute_rule: Final = allows_skipping and target.use.has_one_minute_rule
+        self.is_found: Final = allows_skipping and bool(target.found_in)
+        self.has_waivers: Final = allows_skipping and bool(target.waivers)
         self.host: Final = target.where()
         self.needed_successes: Final = 1 if once else target[SUCCESSES]
         self.interval: Final = target[INTERVAL]

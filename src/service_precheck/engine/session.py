@@ -10,7 +10,6 @@ from collections.abc import Callable
 from errno import EMFILE, ENFILE
 from typing import NamedTuple
 
-from service_precheck.auto import ports
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady
 from service_precheck.core.secrets import Secrets, printable
@@ -22,7 +21,6 @@ from service_precheck.system import clock
 from service_precheck.system.files import file_version
 from service_precheck.targets import schemes
 from service_precheck.targets.handshakes import aborted_handshake_hint
-from service_precheck.targets.inference import Check
 from service_precheck.targets.target import NOBODY, Target
 
 from .plan import LeafPlan
@@ -250,22 +248,8 @@ class ProbeSession:
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Probe a written target, or one that discovery has found. Raises NotReady."""
-    if target.use.inherited_from:
-        from service_precheck.auto import inherited_writes  # noqa: PLC0415 only auto needs it
-
-        return inherited_writes.probe(target, attempt, _probe)
-    return _probe(target, attempt)
-
-
-def _probe(target: Target, attempt: Attempt) -> Verdict:
-    if target.inference is None:
-        return login_fallback.probe(target, attempt)
-    if target.inference.check is Check.WRITTEN_PORT:
-        return ports.probe(target, attempt)
-    from service_precheck.auto import login_probe  # noqa: PLC0415 only found targets need it
-
-    return login_probe.probe(target, attempt)
+    """Make one attempt on a target. Raises NotReady."""
+    return (target.procedure or login_fallback).probe(target, attempt)
 
 
 def credentials_version(plan: LeafPlan) -> object:

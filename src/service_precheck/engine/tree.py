@@ -3,7 +3,7 @@
 It belongs to the loop of the gate or the monitor, and no probing thread sees it. Only `Tree.note`
 and `Tree.expire` change the values of its nodes.
 
-With `#on-timeout=start`, or after a minute in a state of `auto.one_minute`, a node is skipped: the
+With `#on-timeout=start`, or after the time of one of its `waivers`, a node is skipped: the
 gate no longer waits for it. This never changes its value, so it cannot make a group ready. The gate
 still probes it, and it may become ready later.
 """
@@ -12,8 +12,6 @@ from collections.abc import Iterator
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from service_precheck.auto import one_minute
-from service_precheck.auto.one_minute import SkipReason
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.port_poll import PortPolls
@@ -21,11 +19,13 @@ from service_precheck.system import clock
 from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Group, GroupKind, may_start_without
 from service_precheck.targets.target import Target
+from service_precheck.targets.waivers import Waiver
 
 from . import products
 from .plan import LeafPlan, NodePlan, Value
 from .session import AttemptSummary
 from .state import State, group_verdict, latest
+from .waivers import waiver_for
 
 # The effect of `not(...)`.
 _OPPOSITE = {Value.READY: Value.GONE, Value.GONE: Value.READY, Value.UNPROVEN: Value.UNPROVEN}
@@ -118,10 +118,10 @@ class Leaf(_BaseNode):
         self.successes = 0
         # True once a verdict was ready, which proves the target's address and protocol.
         self.has_worked = False
-        # True once a verdict has shown that the host exists.
-        self.has_existed = False
+        # The causes of all verdicts so far, with None for a success.
+        self.history: set[Cause | None] = set()
         # Why the gate will skip the leaf if its state lasts, and the time at which it does so.
-        self.skip_reason: SkipReason | None = None
+        self.waiver: Waiver | None = None
         self.skip_time = begun
 
     @property
@@ -135,9 +135,9 @@ class Leaf(_BaseNode):
         return 0 < self.successes < self.plan.needed_successes
 
     @property
-    def has_outlasted_minute(self) -> bool:
-        """True if the verdicts have had the same `skip_reason` for a minute."""
-        return self.skip_reason is not None and self.checked >= self.skip_time
+    def is_waived(self) -> bool:
+        """True if the verdicts have had the same waiver for long enough."""
+        return self.waiver is not None and self.checked >= self.skip_time
 
     def record(self, verdict: Verdict) -> None:
         """Count a new verdict. Only `Tree.note` calls this."""
@@ -145,7 +145,7 @@ class Leaf(_BaseNode):
         self.checked = clock.monotonic() - verdict.age
         self.attempts += 1
         self.has_worked |= verdict.ready
-        self.has_existed |= one_minute.shows_host(self.plan.target, verdict)
+        self.history.add(verdict.cause)
         if not verdict.ready:
             self.successes = 0
         elif verdict.final:
@@ -167,7 +167,7 @@ class Leaf(_BaseNode):
 
     def can_be_skipped(self) -> bool:
         """Return True if the leaf may be skipped, and time is up or waiting cannot help."""
-        if self.overdue or self.has_outlasted_minute:
+        if self.overdue or self.is_waived:
             return True
         verdict = self.verdict
         if verdict is None:
@@ -175,7 +175,7 @@ class Leaf(_BaseNode):
         # The mesh's proxy may start only after the gate.
         awaits_mesh = verdict.cause is Cause.MESH
         lacks_driver = verdict.final and verdict.cause is Cause.LOCAL
-        if self.plan.is_guess and (awaits_mesh or lacks_driver):
+        if self.plan.is_found and (awaits_mesh or lacks_driver):
             return True
         is_hopeless = verdict.final or self.plan.target.unusable is not None
         return self.plan.skippable and is_hopeless
@@ -238,13 +238,13 @@ class Branch(_BaseNode):
 
     def can_be_skipped(self) -> bool:
         """Return True if the group has no member left to wait for."""
-        has_skipped_server = any(leaf.has_outlasted_minute for leaf in self.deciding_members())
+        has_skipped_server = any(leaf.is_waived for leaf in self.deciding_members())
         return (self.blocking_members == 0 or has_skipped_server) and not self.expired
 
     def deciding_members(self) -> Iterator[Leaf]:
-        """Yield the alternatives in a state of `one_minute` that speaks for the whole group."""
+        """Yield the alternatives whose waiver speaks for the whole group."""
         for member in self.members if self.group.kind is GroupKind.ANY else ():
-            if isinstance(member, Leaf) and member.skip_reason not in (None, *one_minute.ABSENCES):
+            if isinstance(member, Leaf) and member.waiver and not member.waiver.absences:
                 yield member
 
     def outlook(self, ignore_deadline: bool) -> Outlook:
@@ -296,9 +296,9 @@ def reported(node: Node) -> Node:
 
 
 def _skip_reason(node: Node) -> str:
-    """Return the reason from `one_minute` for which the gate skips a node, now or soon, or ""."""
+    """Return the reason of the waiver for which the gate skips a node, now or soon, or ""."""
     if isinstance(node, Leaf):
-        return node.skip_reason or ""
+        return node.waiver.reason if node.waiver else ""
     reasons = [_skip_reason(member) for member in node.members if not member.settled]
     if reasons and all(reasons):
         return reasons[0]
@@ -383,25 +383,17 @@ class Tree:
         if verdict.final and not verdict.ready:
             self.failures += 1
         leaf.record(verdict)
-        if leaf.plan.has_one_minute_rule:
-            self._note_skip_reason(leaf, verdict)
+        if leaf.plan.has_waivers:
+            self._note_waiver(leaf, verdict)
         self._update(leaf)
 
-    def _note_skip_reason(self, leaf: Leaf, verdict: Verdict) -> None:
-        """Start the minute again, unless the leaf is in the same state as before."""
-        reason = None
-        if not verdict.ready:
-            working = (other.plan.target for other in self.leaves if other.ready)
-            reason = one_minute.skip_reason(
-                leaf.plan.target,
-                verdict,
-                working,
-                has_existed=leaf.has_existed,
-                before=leaf.skip_reason,
-            )
-        if reason is not leaf.skip_reason:
-            leaf.skip_reason = reason
-            leaf.skip_time = leaf.checked + one_minute.seconds(leaf.plan.target, reason)
+    def _note_waiver(self, leaf: Leaf, verdict: Verdict) -> None:
+        """Start the time of a waiver again, unless its reason is the same as before."""
+        working = (other.plan.target for other in self.leaves if other.ready)
+        before = leaf.waiver
+        leaf.waiver = waiver_for(leaf.plan.target, verdict, leaf.history, working, before)
+        if leaf.waiver and not (before and before.reason is leaf.waiver.reason):
+            leaf.skip_time = leaf.checked + leaf.waiver.seconds
 
     def expire(self, node: Node) -> None:
         """Record that the deadline of a node has passed. This skips or fails the node."""
@@ -508,7 +500,7 @@ class Tree:
             return None
         limits = [] if node.deadline is None else [node.deadline - self._begun]
         deciding = node.deciding_members() if isinstance(node, Branch) else [node]
-        limits += (leaf.skip_time - self._begun for leaf in deciding if leaf.skip_reason)
+        limits += (leaf.skip_time - self._begun for leaf in deciding if leaf.waiver)
         if isinstance(node, Branch):
             of_members = latest([self._skip_after(part) for part in node.members if part.blocks])
             if of_members is not None:

@@ -31,6 +31,7 @@ from service_precheck.engine.workers import Workers
 from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock
+from service_precheck.targets import waivers
 from service_precheck.targets.common_options import DESCRIPTION, ON_LOST, OPTIONAL, RUNBOOK, URGENCY
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
@@ -364,9 +365,9 @@ class Watcher:
 
     def _is_leftover(self, node: Node) -> bool:
         """Return True for one of several servers if it may be unused, and has never existed."""
-        leaves = list(_leaves(node))
-        has_other = len(self._tree.members) > 1 or leaves[0].plan.target.use.has_local_server
-        return node.plan.optional and has_other and all(map(_has_never_existed, leaves))
+        is_alone = len(self._tree.members) == 1
+        are_unused = (_may_be_unused(leaf, is_alone=is_alone) for leaf in _leaves(node))
+        return node.plan.optional and all(are_unused)
 
     def _record(self, node: Node, after: Dependency, *, may_turn: bool) -> None:
         """Keep the new state of a dependency. Add a change to its history, and report it."""
@@ -428,10 +429,15 @@ def _urgency(member: Target | Group) -> Urgency:
     return Urgency(member[URGENCY] or (Urgency.WEAK if member[OPTIONAL] else Urgency.REQUIRED))
 
 
-def _has_never_existed(leaf: Leaf) -> bool:
-    use = leaf.plan.target.use
-    may_be_unused = use.may_be_leftover or use.may_start_later
-    return may_be_unused and not (leaf.has_existed or leaf.has_worked)
+def _may_be_unused(leaf: Leaf, *, is_alone: bool) -> bool:
+    for waiver in leaf.plan.target.waivers:
+        if waiver.absences and waiver.absences >= leaf.history:
+            # Beside SQLite, even the only server may be a leftover.
+            needs_other = waiver.condition is waivers.Condition.OTHER_SERVER_WORKS
+            return not is_alone or (
+                waiver.reason is waivers.SkipReason.LEFTOVER and not needs_other
+            )
+    return False
 
 
 def _rules(node: Node, limits: CallLimits, every: float, is_shared: bool) -> degradation.Rules:

@@ -123,17 +123,21 @@ def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> 
     try:
         connection.upgrade(tls_settings(target, alpn), host)
     except NotReady as error:
-        verdict, plain = error.verdict, target.scheme.plain
-        remedy = f"use {plain}://" if plain else "remove #tls and the other TLS options"
-        if target.inference and target.inference.tls_settings:
-            remedy = f"turn TLS off in {', '.join(target.inference.tls_settings)}"
+        verdict = error.verdict
         if verdict.cause == Cause.TLS_PLAINTEXT:
-            raise NotReady(verdict.replace(hint=remedy)) from error
+            raise NotReady(verdict.replace(hint=_way_to_plain_text(target))) from error
         # Many servers read the first bytes of TLS as a large length, and then close or wait.
         if verdict.cause in (Cause.CLOSED_EARLY, Cause.NO_REPLY) and not verdict.hint:
-            hint = f"if this port does not speak TLS, {remedy}"
+            hint = f"if this port does not speak TLS, {_way_to_plain_text(target)}"
             raise NotReady(verdict.replace(hint=hint)) from error
         raise
+
+
+def _way_to_plain_text(target: Target) -> str:
+    if target.tls_settings:
+        return f"turn TLS off in {', '.join(target.tls_settings)}"
+    plain = target.scheme.plain
+    return f"use {plain}://" if plain else "remove #tls and the other TLS options"
 
 
 def require_tls_version(target: Target, peer: str, version: str) -> None:

@@ -33,10 +33,10 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     except NotReady as error:
         if error.verdict.cause is Cause.AUTH_REFUSED and (hint := _line_break_hint(target)):
             raise NotReady(error.verdict.replace(hint=hint)) from error
-        if not error.verdict.login_unchecked or target.needs_login:
+        if not error.verdict.login_unchecked:
             raise
         obstacle = error.verdict
-    return _probe_without_login(target, attempt, obstacle)
+    return without_login(target, attempt, obstacle)
 
 
 def _line_break_hint(target: Target) -> str:
@@ -49,7 +49,10 @@ def _line_break_hint(target: Target) -> str:
     return f"the password ends with a line break; {ECHO_ADDS_LINE_BREAK}"
 
 
-def _probe_without_login(target: Target, attempt: Attempt, obstacle: Verdict) -> Verdict:
+def without_login(target: Target, attempt: Attempt, obstacle: Verdict) -> Verdict:
+    """Probe without credentials, unless an option needs them. Raises NotReady."""
+    if target.needs_login:
+        raise NotReady(obstacle)
     anonymous = target.without(*_LOGIN_OPTIONS).replace(user="", password=NO_PASSWORD)
     verdict = target.scheme.probe(anonymous, attempt)
     if not verdict.ready:

@@ -44,12 +44,7 @@ def following(target: Target, probe: Callable[[Target], Verdict]) -> Verdict:
     path = target[SSLCERT]
     if not path or target[STARTTLS] == "off":
         return probe(target)
-    if _is_missing(path):
-        is_settled = target.has(STARTTLS) or (wants_tls(target) and not target[INSECURE])
-        is_in_string = target.inference and target.inference.has_own_sslcert
-        if is_in_string and target.has_password() and not is_settled:
-            seen = f"{path} does not exist here, but the application may use it to check the server"
-            raise cannot_log_in(seen, "give the gate that file, or add #ca=PATH")
+    if is_missing(path):
         return probe(target)
     if target[SSLKEY] or b"PRIVATE KEY-----" in read_bytes(path, MAX_FILE_BYTES):
         if allows_requiring_tls(target):
@@ -59,7 +54,7 @@ def following(target: Target, probe: Callable[[Target], Verdict]) -> Verdict:
     return _with_authority(target, path, probe)
 
 
-def _is_missing(path: str) -> bool:
+def is_missing(path: str) -> bool:
     """Return True if the file does not exist. As in libpq, a lack of permission does not count."""
     try:
         os.stat(path)

@@ -1,4 +1,4 @@
-"""The target `auto` and its options. `auto.expand` replaces it with the servers later."""
+"""The target `auto` and its options. `auto.planning` replaces it with the servers later."""
 
 from collections.abc import Iterable, Iterator
 from typing import NoReturn

@@ -39,7 +39,8 @@ class Group(Immutable):
 
     The member of a `not` group must be gone. `given` contains the group's options. The group of
     all targets may have `notes` for the start of the log, which describe what `auto` has found.
-    Before that, it has the settings in the `files` of `auto#file=`.
+    Before that, it has the settings in the `files` of `auto#file=`. If the group only tries several
+    `products` at one host, it has one for each member, and the output shows it as one server.
     """
 
     def __init__(
@@ -50,6 +51,7 @@ class Group(Immutable):
         given: Given = (),
         notes: tuple[str, ...] = (),
         files: FileSettings = NO_FILES,
+        products: tuple[str, ...] = (),
     ) -> None:
         self.kind: Final = kind
         self.need: Final = need
@@ -57,6 +59,7 @@ class Group(Immutable):
         self.given: Final = given
         self.notes: Final = notes
         self.files: Final = files
+        self.products: Final = products
 
     @property
     def has_auto(self) -> bool:
@@ -66,22 +69,6 @@ class Group(Immutable):
     def __getitem__[T](self, option: Option[T]) -> T:
         """Return the value of an option, or its default."""
         return cast("T", dict(self.given).get(option.name, _OPTIONS[option.name].default))
-
-    @property
-    def products(self) -> tuple[str, ...]:
-        """The product of each member, if the group only tries several at one host; or else none.
-
-        Such a group is one server, and the output shows it as one dependency.
-        """
-        hosts, products = set(), []
-        for member in self.members:
-            if not (isinstance(member, Target) and member.inference):
-                return ()
-            hosts.add(member.host)
-            products.append(member.inference.assumed_product)
-        are_alternatives = all(products) and len(set(products)) == len(products) > 1
-        is_one_server = self.kind is GroupKind.ANY and len(hosts) == 1 and are_alternatives
-        return tuple(products) if is_one_server else ()
 
     @property
     def name(self) -> str:
@@ -168,9 +155,9 @@ def settings_used(root: Group) -> Iterator[tuple[str, str]]:
     names: dict[str, str] = {}
     for node in root.members:
         for target in leaves(node):
-            if target.inference and target.inference.settings[1:] and not target.found_in:
+            if target.settings[1:] and not target.found_in:
                 name = node.name if isinstance(node, Group) and node.products else target.name
-                names.setdefault(f"uses {', '.join(target.inference.settings)}", name)
+                names.setdefault(f"uses {', '.join(target.settings)}", name)
     return ((name, note) for note, name in names.items())
 
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator
 from enum import StrEnum
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self, cast
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, Self, cast
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput
@@ -15,19 +15,17 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.system.extras import Requirement
 
 from .common_options import ATTEMPT_TIMEOUT, COMMON, NAME
-from .inference import NO_ASSUMPTIONS, Check, Inference, Use, Writes
 from .option import AnyOption, Given, Option, Settable
 from .query import masked_query, query_secrets
+from .requirements import Must
 from .spelling import IN_PATH, quoted, swallows_target, written_userinfo
+from .waivers import Waiver
 
 if TYPE_CHECKING:
     from service_precheck.connections.connection import Connection
     from service_precheck.net.stream import Stream
 
 MAX_TARGET_LENGTH = 65_536
-# If a target's protocol may be wrong, it gets this time for a second connection after no reply.
-SECOND_TRY_SECONDS = 2.0
-
 
 # These causes prove that nobody serves at a host: its name does not exist or has no address, or its
 # port refuses connections.
@@ -168,6 +166,17 @@ class Scheme(NamedTuple):
         return next((option for option in (*self.options, *COMMON) if option.name == name), None)
 
 
+class Procedure(Protocol):
+    """What an attempt does in place of one run of the scheme's probe."""
+
+    @property
+    def spare_seconds(self) -> float:
+        """How much longer than the scheme's probe an attempt may take."""
+
+    def probe(self, target: Target, attempt: Attempt) -> Verdict:
+        """Return the verdict of one attempt, or raise NotReady."""
+
+
 class Target(Immutable):
     """A dependency as the user described it.
 
@@ -181,9 +190,13 @@ class Target(Immutable):
     unusable: the problem with a variable, if `#on-timeout=start` skips it. Such a target has no
         address, and its probe only reports this problem.
     found_in: the settings in which `auto` has found the target; none if the user has written it.
-    inference: set for the targets of `auto`, for a whole `env(NAME)` that names a server, and for
-        `HOST:PORT` at the port of a backing service.
-    use: what `auto` assumes about the application.
+    settings: the settings from which `auto` or `env(NAME)` has put it together. The first one has
+        the address.
+    tls_settings: those among them that concern only TLS.
+    must: what the probe requires in addition to the options.
+    waivers: the failures after which the gate goes on. The first one that applies counts.
+    procedure: set if an attempt has several steps.
+    is_user_secret: True if the user may be a password, even beside another one.
     is_password_inserted: True if `password` is the value of a variable, or a part of one. It may
         be empty.
     from_files: what an option's `read_files` has read at the start, for the probe.
@@ -207,8 +220,12 @@ class Target(Immutable):
         notes: tuple[str, ...] = (),
         unusable: InvalidInput | None = None,
         found_in: tuple[str, ...] = (),
-        inference: Inference | None = None,
-        use: Use = NO_ASSUMPTIONS,
+        settings: tuple[str, ...] = (),
+        tls_settings: tuple[str, ...] = (),
+        must: frozenset[Must] = frozenset(),
+        waivers: tuple[Waiver, ...] = (),
+        procedure: Procedure | None = None,
+        is_user_secret: bool = False,
         is_password_inserted: bool = False,
         from_files: object = None,
     ) -> None:
@@ -226,8 +243,12 @@ class Target(Immutable):
         self.notes: Final = notes
         self.unusable: Final = unusable
         self.found_in: Final = found_in
-        self.inference: Final = inference
-        self.use: Final = use
+        self.settings: Final = settings
+        self.tls_settings: Final = tls_settings
+        self.must: Final = must
+        self.waivers: Final = waivers
+        self.procedure: Final = procedure
+        self.is_user_secret: Final = is_user_secret
         self.is_password_inserted: Final = is_password_inserted
         self.from_files: Final = from_files
         found = {*secrets, password.reveal(), *query_secrets(query, scheme.query)}
@@ -241,8 +262,8 @@ class Target(Immutable):
     def _meaning(self) -> dict[str, object]:
         """Return the fields that say what the target requires."""
         incidental = (
-            *("apart", "secrets", "notes", "inference", "use"),
-            *("is_password_inserted", "from_files"),
+            *("apart", "secrets", "notes", "settings", "tls_settings", "must", "waivers"),
+            *("procedure", "is_user_secret", "is_password_inserted", "from_files"),
         )
         return {name: value for name, value in vars(self).items() if name not in incidental}
 
@@ -270,17 +291,14 @@ class Target(Immutable):
 
     @property
     def expects_writes(self) -> bool:
-        """True if `auto` assumes that the application writes to this server."""
-        return self.use.writes is not Writes.NO
+        """True if a server that clearly rejects writes is not ready."""
+        return Must.TAKE_WRITES in self.must
 
     @property
     def attempt_seconds(self) -> float:
         """The timeout of one attempt."""
-        inference = self.inference or Inference()
-        is_anonymous = inference.check in (Check.ANSWER, Check.WRITTEN_PORT)
-        may_be_other_protocol = is_anonymous or inference.assumed_product
-        second_try = SECOND_TRY_SECONDS if may_be_other_protocol else 0.0
-        return self[ATTEMPT_TIMEOUT] or self.scheme.attempt_timeout + second_try
+        spare = self.procedure.spare_seconds if self.procedure else 0.0
+        return self[ATTEMPT_TIMEOUT] or self.scheme.attempt_timeout + spare
 
     @property
     def gone(self) -> tuple[str, ...]:
@@ -367,12 +385,11 @@ class Target(Immutable):
     def has_password_from_variable(self) -> bool:
         """True if a password comes from the environment, which never changes in a process."""
         names_variable = any(name.endswith("password-env") for name, _ in self.given)
-        is_empty = bool(self.inference and self.inference.empty_password)
-        return names_variable or self.is_password_inserted or is_empty
+        return names_variable or self.is_password_inserted
 
     def user_may_be_token(self) -> bool:
         """Return True if the user before the host may be a secret."""
-        if self.inference and self.inference.user_may_be_password:
+        if self.is_user_secret:
             return bool(self.user)
         return bool(self.user) and self.scheme.token_as_user and not self.has_password()
 

@@ -11,10 +11,10 @@ from harness.names import ScriptedDNS
 from harness.protocols.mongodb.server import Member, primary, secondary
 from harness.tls import TLS, Authority
 from service_precheck import reading
+from service_precheck.cli.explanation import explained
 from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.report.explanation import explained
 from service_precheck.system import clock
 from tests.net.dns.simulated import Set
 

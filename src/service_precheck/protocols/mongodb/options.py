@@ -14,6 +14,7 @@ from service_precheck.core.text import percent_decoded
 from service_precheck.targets.option import Option
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import DATABASE, MIN_MEMBERS, ROLE, SRV
+from service_precheck.targets.requirements import Must
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import TEXT, ValueKind, choice
 
@@ -83,11 +84,10 @@ class Spec:
         # If true, the probe finds members as drivers do: by their names in the set's configuration.
         is_demanding = self.has_login or self.set_name or self.role or self.min_members
         self.uses_discovery = bool(is_demanding) and not self.direct
-        # Java's driver connects directly to a single host, but most others do not. The gate does
-        # not know which of them reads an application's settings.
+        # Java's driver connects directly to a single host, but most others do not.
         is_single = len(self.hosts) == 1 and not (self.set_name or self.min_members or target[SRV])
         self.may_be_direct = (
-            bool(target.inference) and is_single and "directconnection" not in query
+            Must.ANSWER_DIRECTLY in target.must and is_single and "directconnection" not in query
         )
         # With several hosts, drivers ignore a standalone server.
         self.accepts_standalone = not self.has_login or len(self.hosts) == 1

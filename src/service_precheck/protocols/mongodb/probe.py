@@ -10,8 +10,7 @@ finds members as drivers do. It also connects to the members that the set's conf
 member counts only if the probe reached it by its name in that configuration.
 
 Java's driver differs: with one host and no `replicaSet`, it ignores those names. So if the
-application's settings have such an address, and no listed member answers, the probe connects
-directly, and warns.
+target allows that, and no listed member answers, the probe connects directly, and warns.
 """
 
 from service_precheck.connections.services.mongodb import QUERY
@@ -24,6 +23,7 @@ from service_precheck.system import clock
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.readiness import SRV
 from service_precheck.targets.options.security import NO_LOGIN, UNIX_SOCKET
+from service_precheck.targets.requirements import Must
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors
@@ -186,10 +186,9 @@ def _prove(target: Target, spec: Spec, client: Client, member: Member) -> str:
 def _requires_login(target: Target, spec: Spec, client: Client) -> bool:
     """Return True if the server has access control, which does not apply to `hello` and `ping`.
 
-    The server logs the refused command, so the probe sends it only if a warning depends on it.
+    The server logs the refused command, so the probe sends it only on request.
     """
-    no_login = target.inference and target.inference.no_login
-    if spec.has_login or not (no_login and no_login.warning):
+    if spec.has_login or Must.REPORT_ACCESS_CONTROL not in target.must:
         return False
     try:
         client.run({"listDatabases": 1, "nameOnly": True})

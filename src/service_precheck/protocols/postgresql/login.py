@@ -17,6 +17,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net import saslprep, scram
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import USER_ALONE
+from service_precheck.targets.requirements import Must
 from service_precheck.targets.target import Target
 
 from .client import Client, ServerError
@@ -97,7 +98,7 @@ def _check_method(server: Client, target: Target, method: int, data: bytes) -> N
         raise _unmet_demand(server, name, "channel binding")
     if allowed and name not in allowed:
         raise _unmet_demand(server, name, " or ".join(allowed))
-    if method == Authentication.PASSWORD and target.inference and target.inference.spares_account:
+    if method == Authentication.PASSWORD and Must.ACCEPT_HASH in target.must:
         seen = f"{server.peer} may pass the password to a directory that locks accounts"
         raise cannot_log_in(seen, "write auto#login")
     if name not in _OPTION_VALUES.values():

@@ -38,6 +38,7 @@ from service_precheck.system.extras import CRYPTO, Requirement
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import creatable
 from service_precheck.targets.options.schema import COLUMN, PRIVILEGE, TABLE
+from service_precheck.targets.requirements import Must
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, login, schema, state, writes
@@ -214,8 +215,7 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
         application_name=NAME,
         **spec.session,
     )
-    # If discovered settings name no mode, the application may verify the certificate in its code.
-    needs_proof = bool(target.inference and target.inference.lacks_tls_mode)
+    needs_proof = Must.PROVE_IDENTITY in target.must
     is_verified = spec.tls == "require" and not target[security.INSECURE]
     is_private = bool(server.tls) and (is_verified or not needs_proof)
     login.log_in(server, target, private=is_private or spec.tls == "off")
@@ -251,13 +251,13 @@ def _check_state(spec: Spec, server: Client) -> str:
 
 
 def _check_writes(target: Target, spec: Spec, server: Client) -> Iterator[str]:
-    """Ask the questions of `auto`, and yield a description of a clear answer."""
+    """Ask about writes, and yield a description of a clear answer."""
     if spec.role != "primary":
-        if not writes.check_writable(server, of_user=not target.use.is_gates_user):
+        if not writes.check_writable(server, of_user=Must.LET_USER_WRITE in target.must):
             return
         yield "takes writes"
-    # The application may name another database in its code, or migrate as its other user.
-    if target.path != "/" and not target.use.has_other_user:
+    # The application may name another database in its code.
+    if target.path != "/" and Must.HAVE_USABLE_DATABASE in target.must:
         writes.check_usable(server)
 
 

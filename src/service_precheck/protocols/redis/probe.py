@@ -30,6 +30,7 @@ from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.readiness import LINK, ROLE, SENTINEL
 from service_precheck.targets.options.security import TLS_OPTIONS_BESIDE_KEY, USER, wants_tls
+from service_precheck.targets.requirements import Must
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, state
@@ -98,8 +99,8 @@ class _LastLogin:
 def _log_in(target: Target, client: Client) -> str:
     word, password = target.user, credentials.password(target)
     may_be_other_server = bool(target.more) or target.has(SENTINEL) or target.has(KEY)
-    if target.inference and may_be_other_server and not wants_tls(target):
-        # The check of a discovered target's protocol has reached only one server.
+    if Must.ANSWER_FIRST in target.must and may_be_other_server and not wants_tls(target):
+        # The first server has answered on an earlier connection.
         with suppress(ServerError):
             client.call("PING")
     if not _has_one_word(target):

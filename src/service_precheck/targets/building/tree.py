@@ -169,7 +169,7 @@ class Builder:
 
 def _has_empty_password(target: Target, places: set[Place]) -> bool:
     """Return True if a target has a place for a password, but no secret there or anywhere else."""
-    expects_password = Place.PASSWORD in places or target.user or target.inference
+    expects_password = Place.PASSWORD in places or target.user or target.settings
     # Without a password, a user may count as a token.
     has_other_secret = target.replace(user="").has_credentials()
     return bool(expects_password) and not has_other_secret

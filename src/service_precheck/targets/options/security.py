@@ -216,7 +216,7 @@ def _credential_errors(
     if not user.isprintable():
         yield InvalidInput("the user contains a character that is not printable", "remove it")
     password = target.password.reveal()
-    if target.inference:
+    if target.settings:
         # The application would send the line break, so the gate does, too, and explains the result.
         password = password.removesuffix("\n")
     if not password.isprintable():

@@ -1,8 +1,8 @@
 """Prove from the manifests that `auto` will end a gate with status 2."""
 
-from service_precheck.auto.found_targets import Discovery, discover
-from service_precheck.auto.localhost import Surroundings
-from service_precheck.auto.rejections import errors_in
+from service_precheck.auto.planning.found_targets import Discovery, discover
+from service_precheck.auto.planning.localhost import Surroundings
+from service_precheck.auto.planning.rejections import errors_in
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.runtime import Runtime
 from service_precheck.discovery.servers.addresses import Address, Broken

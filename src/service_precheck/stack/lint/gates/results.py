@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 
 from service_precheck.arguments import WAIT_FOR
-from service_precheck.auto.hints import ignore_advice
+from service_precheck.auto.advice import ignore_advice
 from service_precheck.core.causes import Cause
 from service_precheck.core.text import counted
 from service_precheck.stack.lint.findings import Finding, Level, Rule

@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 
-from service_precheck.auto.found_targets import discover
+from service_precheck.auto.planning.found_targets import discover
 from service_precheck.core.file_settings import NO_FILES
 from service_precheck.discovery.files import with_file
 from service_precheck.discovery.for_variable import server_named
@@ -97,7 +97,7 @@ def password_variable(gate: ResolvedContainer, host: str) -> str:
 
 def is_inferred(node: Node) -> bool:
     """Return True for the targets of `env(NAME)`. Hidden variables may change their names."""
-    return all(target.inference for target in leaves(node))
+    return all(target.settings for target in leaves(node))
 
 
 def at_offered_port(node: Node, namespace: str, stack: Stack) -> Node:
@@ -110,4 +110,6 @@ def at_offered_port(node: Node, namespace: str, stack: Stack) -> Node:
         return node
     service = service_at(targets[0].host, namespace, stack)
     offered = [target for target in targets if service and target.port in service.ports]
-    return node.replace(members=tuple(offered or targets[:1]))
+    if len(offered) == len(targets):
+        return node
+    return node.replace(members=tuple(offered or targets[:1]), products=())

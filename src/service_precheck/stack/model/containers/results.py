@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
-from service_precheck.auto.one_minute import SkipReason
 from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.targets.waivers import SkipReason
 
 from .gate_log import GateLine, read_termination_log
 from .gates import is_gate

@@ -1,8 +1,8 @@
-"""Predict when a gate goes on without a server of `auto`. `auto.one_minute` has the rules."""
+"""Predict when a gate goes on without a server of `auto`. `engine.waivers` has the rules."""
 
-from service_precheck.auto.one_minute import skip_reason
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
+from service_precheck.engine.waivers import waiver_for
 from service_precheck.targets.target import Target
 
 
@@ -11,9 +11,8 @@ def is_skipped(target: Target, *, has_host: bool, has_other_server: bool) -> boo
 
     `has_host` is False if its name never resolves. `has_other_server` is True if another one works.
     """
-    if not target.use.has_one_minute_rule:
-        return False
     failure = Verdict(Cause.REFUSED if has_host else Cause.NAME_NOT_FOUND, "")
     # For these causes, it does not matter which server works.
     working = [target] if has_other_server else []
-    return skip_reason(target, failure, working, has_existed=has_host) is not None
+    history = [None] if has_host else []
+    return waiver_for(target, failure, history, working) is not None

@@ -10,7 +10,8 @@ from dataclasses import replace
 from itertools import chain
 
 from service_precheck.arguments import WAIT_FOR
-from service_precheck.auto.ports import with_protocols
+from service_precheck.auto.planning import one_minute
+from service_precheck.auto.planning.ports import with_protocols
 from service_precheck.core.causes import LOOKUP_CAUSES, Cause
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
@@ -34,7 +35,6 @@ from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.targets.auto import REQUIRED
 from service_precheck.targets.common_options import TIMEOUT
 from service_precheck.targets.groups import Group, Node, leaves
-from service_precheck.targets.inference import Use
 from service_precheck.targets.syntax.template import REFERENCE
 from service_precheck.targets.target import Target
 
@@ -284,7 +284,7 @@ def is_dispensable(
         return False
     logged = next(leaves(with_protocols(node)))
     # If a Secret hides the setting, only the line shows the kind of the server.
-    unseen = logged.replace(inference=None, use=Use(has_one_minute_rule=True))
+    unseen = logged.replace(waivers=one_minute.of_guess(logged))
     target = next((guess for guess in targets_in(guessed) if guess.host == logged.host), unseen)
     has_host = line.cause not in LOOKUP_CAUSES
     return is_skipped(target, has_host=has_host, has_other_server=has_other_server)

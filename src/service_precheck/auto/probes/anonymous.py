@@ -24,6 +24,7 @@ import re
 from contextlib import suppress
 from enum import Enum, auto
 
+from service_precheck.auto.plan import SECOND_TRY_SECONDS, NoLogin
 from service_precheck.core.causes import TLS_CAUSES, WRITE_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -38,7 +39,7 @@ from service_precheck.targets.common_options import ATTEMPT_TIMEOUT
 from service_precheck.targets.handshakes import aborted_handshake_hint
 from service_precheck.targets.options.readiness import SRV
 from service_precheck.targets.options.security import INSECURE, NO_LOGIN
-from service_precheck.targets.target import SECOND_TRY_SECONDS, Target
+from service_precheck.targets.target import Target
 
 from .anonymous_targets import over_tls
 
@@ -65,7 +66,7 @@ class Speaks(Enum):
     """The protocol that a server has shown."""
 
     UNKNOWN = auto()
-    # That of the target's scheme. Only `login_probe` needs to know this.
+    # That of the target's scheme. Only `confirmation` needs to know this.
     AS_GUESSED = auto()
     # MySQL blocks a client that keeps sending requests in another protocol.
     MYSQL = auto()
@@ -104,6 +105,13 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     # The hints about other replies assume that the user has chosen the protocol.
     keeps_hint = not attempt.accepted or verdict.cause in _OF_KNOWN_PROTOCOL
     return verdict if keeps_hint or verdict.awaits_cluster else verdict.replace(hint="")
+
+
+def unchecked(answer: Verdict, no_login: NoLogin) -> Verdict:
+    """Return a ready verdict with the reason why the gate has not logged in."""
+    return answer.replace(
+        login_unchecked=True, login_reason=no_login.reason, warning=no_login.warning
+    )
 
 
 def _look(target: Target, attempt: Attempt) -> Verdict:

@@ -5,6 +5,7 @@ from urllib.parse import urlencode
 from service_precheck.catalogue.lookup import scheme_over_tls, service_named
 from service_precheck.targets import schemes
 from service_precheck.targets.options.security import INSECURE, cert_key_option, wants_tls
+from service_precheck.targets.requirements import ABOUT_WRITES
 from service_precheck.targets.target import Target
 
 # A probe without credentials needs these options, too.
@@ -26,8 +27,9 @@ def without_credentials(target: Target) -> Target:
         path="/",
         query=urlencode([pair for pair in target.parameters if pair[0] == "srvServiceName"]),
         given=given,
-        found_in=target.found_in,
-        inference=target.inference,
+        settings=target.settings,
+        tls_settings=target.tls_settings,
+        must=target.must - ABOUT_WRITES,
     )
     return anonymous.with_default(INSECURE, wants_tls(target))
 
@@ -40,5 +42,5 @@ def over_tls(target: Target) -> Target:
     scheme = schemes.built_in("tls" if negotiates else scheme_over_tls(target.scheme.name))
     assert scheme
     path = "" if negotiates else "/"
-    secure = Target(scheme, host=target.host, port=target.port, path=path)
-    return secure.replace(inference=target.inference, use=target.use).with_option(INSECURE, True)
+    secure = Target(scheme, host=target.host, port=target.port, path=path, must=target.must)
+    return secure.with_option(INSECURE, True)

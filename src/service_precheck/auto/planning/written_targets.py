@@ -24,9 +24,9 @@ def replaced_by(node: Node, auto: Target, mentions: Mentions) -> Iterator[Place 
     """
     dispensable = list(leaves(node) if node[OPTIONAL] else skippable_leaves(node))
     for target in leaves(node):
-        if auto[LOGIN] and target.inference:
+        if auto[LOGIN] and target.settings:
             # Other settings may name further users or databases on the same server.
-            names, has_password = target.inference.settings, target.has_password()
+            names, has_password = target.settings, target.has_password()
             parts = parts_of(mentions, names[0], target.login_user, has_password=has_password)
             yield from (*names, *map(shown, parts))
         elif target.has_credentials() or target in dispensable:

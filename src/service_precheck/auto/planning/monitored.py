@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from service_precheck.net.addresses import host_port, is_address
 from service_precheck.targets.common_options import NAME, URGENCY
 from service_precheck.targets.groups import Node, leaves, map_leaves
-from service_precheck.targets.inference import Writes
+from service_precheck.targets.requirements import ABOUT_WRITES
 from service_precheck.targets.target import Target
 
 
@@ -40,4 +40,4 @@ def _names(target: Target) -> Iterator[str]:
 
 def _without_writes(target: Target) -> Target:
     """Return a target that accepts a read-only server, which a running application still reads."""
-    return target.replace(use=target.use._replace(writes=Writes.NO))
+    return target.replace(must=target.must - ABOUT_WRITES)

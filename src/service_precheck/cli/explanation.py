@@ -7,10 +7,12 @@ the resolver's plan for a name.
 import os
 from collections.abc import Iterable, Iterator
 
-from service_precheck.auto.found_targets import Discovery, settings_behind
+from service_precheck.auto.planning.found_targets import Discovery, settings_behind
+from service_precheck.auto.probes.procedure import plan_of
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, NotReady
 from service_precheck.core.text import counted, seconds
+from service_precheck.discovery.servers.search import is_loopback
 from service_precheck.engine import schedule
 from service_precheck.net.addresses import is_address
 from service_precheck.net.dns.config import DNS_PORT, Config, Files
@@ -20,7 +22,6 @@ from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
 from service_precheck.targets.auto import LOGIN
 from service_precheck.targets.common_options import ATTEMPT_TIMEOUT, INTERVAL
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
-from service_precheck.targets.inference import Check
 from service_precheck.targets.option import AnyOption
 from service_precheck.targets.options.dns import ABSOLUTE, SERVER, TYPE
 from service_precheck.targets.options.proxies import PROXY
@@ -66,7 +67,7 @@ def explained_auto(
         yield from _lines("note", (note for target in leaves(node) for note in target.notes))
         if not next(leaves(node)).expects_writes:
             yield _line("note", "it seems to be a replica, so it need not take writes")
-        if next(leaves(node)).use.is_localhost:
+        if all(is_loopback(target.host) for target in leaves(node)):
             yield _line("note", "if nothing listens at localhost, the gate may go on without it")
         yield from _withheld(next(leaves(node)))
     if not found.targets:
@@ -85,7 +86,7 @@ def explained_auto(
 
 def _withheld(target: Target) -> Iterator[str]:
     """Yield the warning about a login, if it does not depend on the server."""
-    no_login = target.inference and target.inference.no_login
+    no_login = plan_of(target).no_login
     if no_login and no_login.is_certain:
         yield _line("warning", no_login.warning)
 
@@ -139,17 +140,17 @@ def _target(target: Target, files: Files) -> Iterator[str]:
         yield _line("hint", target.unusable.correction)
         return
     yield _line("parts", ", ".join(_parts(target)))
-    check = target.inference and target.inference.check
-    if target.inference and target.inference.settings:
-        yield _line("variables", ", ".join(target.inference.settings))
-    if names := ", ".join(target.use.inherited_from):
+    planned = plan_of(target)
+    if target.settings:
+        yield _line("variables", ", ".join(target.settings))
+    if names := ", ".join(planned.inherited_from):
         yield _line("note", f"it must also take writes, as auto demands for {names}")
-    if check is Check.ANSWER:
+    if not (planned.logs_in or planned.is_written_port):
         yield _line("ready proves", "the server answers; the gate sends no credentials")
         yield from _withheld(target)
         yield from _schedule(target)
         return
-    if check is Check.WRITTEN_PORT:
+    if planned.is_written_port:
         yield _line("ready proves", "the server answers, and does not report that it is starting")
         yield _line("does not prove", "that it accepts a login; tcp:// checks only the port")
     else:
@@ -198,7 +199,7 @@ def _parts(target: Target) -> Iterator[str]:
 
 def _options(target: Target) -> Iterator[str]:
     """Yield the options that have a value, then the names of the others."""
-    is_port = target.inference and target.inference.check is Check.WRITTEN_PORT
+    is_port = plan_of(target).is_written_port
     options = (() if is_port else target.scheme.options) + target.scheme.common
     texts = {option.name: _given(option, target) or _default(option, target) for option in options}
     yield from _lines("options", filter(None, texts.values()))

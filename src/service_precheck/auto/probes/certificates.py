@@ -13,38 +13,38 @@ the gate holds only in these cases, and otherwise checks the server without cred
 import os
 from fnmatch import fnmatchcase
 
+from service_precheck.auto.plan import Verification
 from service_precheck.connections.demands import Tls
 from service_precheck.core.causes import Cause
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import listed
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.tls_settings import Session
-from service_precheck.targets.inference import Inference
 from service_precheck.targets.options.security import CA, SERVER_NAME
 from service_precheck.targets.target import Target
 
 MAX_SHOWN_NAMES = 3
 
 
-def stops_application(failure: Verdict, inference: Inference) -> bool:
+def stops_application(failure: Verdict, verification: Verification) -> bool:
     """Return True if the gate's own verification shows that the application's must fail."""
     match failure.cause:
         case Cause.TLS_UNTRUSTED:
-            return inference.names_authority
+            return verification.names_authority
         case Cause.TLS_EXPIRED:
-            return inference.names_authority or inference.named_check >= Tls.VERIFIED_CA
+            return verification.names_authority or verification.mode >= Tls.VERIFIED_CA
         case Cause.TLS_NAME:
-            return inference.names_authority or inference.named_check is Tls.VERIFIED
+            return verification.names_authority or verification.mode is Tls.VERIFIED
     return False
 
 
-def fault_in(session: Session, target: Target, named_check: Tls) -> Verdict | None:
+def fault_in(session: Session, target: Target, mode: Tls) -> Verdict | None:
     """Return a fault of an unverified certificate that no trusted issuer would cure, or None."""
     subject = f"the certificate of {target.where()}"
-    if named_check >= Tls.VERIFIED_CA and session.days is not None and session.days < 0:
+    if mode >= Tls.VERIFIED_CA and session.days is not None and session.days < 0:
         return Verdict(Cause.TLS_EXPIRED, f"{subject} has expired", "renew it")
     host = target[SERVER_NAME] or target.host
-    if named_check is Tls.VERIFIED and _is_for_other_host(session, host):
+    if mode is Tls.VERIFIED and _is_for_other_host(session, host):
         names = listed(printable(name, 80) for name in session.alternative_names[:MAX_SHOWN_NAMES])
         hint = "use a name from the certificate as the host"
         return Verdict(Cause.TLS_NAME, f"{subject} is only for other names, such as {names}", hint)
@@ -63,10 +63,12 @@ def _is_for_other_host(session: Session, host: str) -> bool:
     )
 
 
-def awaiting_authority(target: Target, failure: Verdict, named_check: Tls) -> Verdict | None:
+def awaiting_authority(
+    target: Target, failure: Verdict, verification: Verification
+) -> Verdict | None:
     """Return the verdict if the gate's command lacks the authority's file, too, or else None."""
     is_missing = failure.cause is Cause.LOCAL and target[CA] and not os.path.exists(target[CA])
     # In its other modes, libpq goes on without the file.
-    if not (is_missing and target.use.has_command and named_check >= Tls.VERIFIED_CA):
+    if not (is_missing and verification.awaits_file and verification.mode >= Tls.VERIFIED_CA):
         return None
     return failure.replace(hint="correct the path, or create the file", client_may_fix=True)

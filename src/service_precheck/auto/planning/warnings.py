@@ -1,8 +1,9 @@
 """Explain why a target from discovery has no credentials, and which target would log in."""
 
-import re
 from collections.abc import Mapping
 
+from service_precheck.auto.advice import can_be_named
+from service_precheck.auto.plan import NoLogin, explained
 from service_precheck.catalogue.lookup import service_named
 from service_precheck.catalogue.rows import KnownService
 from service_precheck.connections import dialects
@@ -19,11 +20,12 @@ from service_precheck.discovery.settings.words import CATEGORIES, products_in, w
 from service_precheck.net.addresses import host_port
 from service_precheck.targets import schemes
 from service_precheck.targets.advice.foreign_schemes import same_protocol
-from service_precheck.targets.inference import NoLogin
 from service_precheck.targets.options.security import LOGIN, PASSWORD_ENV
-from service_precheck.targets.spelling import VARIABLE_NAME
 
 NOT_REQUESTED = NoLogin("auto has #login=false")
+MAY_LOCK = explained(
+    "refused logins can lock the account", "to log in, write auto#login", is_certain=True
+)
 _WHOLE_LOGIN = "#user=env(USER_VARIABLE)#password-env=PASSWORD_VARIABLE"
 # The options that settle a doubt.
 _REMEDIES = {
@@ -37,17 +39,6 @@ _REMEDIES = {
     Remedy.KEY: "#cert=PATH#key=PATH",
     Remedy.TLS: "#tls",
 }
-
-
-def can_be_named(setting: str) -> bool:
-    """Return True if `env(NAME)` accepts the name of a setting. A key in a file may have spaces."""
-    return bool(re.fullmatch(VARIABLE_NAME, setting))
-
-
-def explained(reason: str, advice: str, *, is_certain: bool = False) -> NoLogin:
-    """Return a reason with its warning. The `advice` may be empty."""
-    warning = f"the gate does not log in, because {reason}"
-    return NoLogin(reason, f"{warning}; {advice}" if advice else warning, is_certain)
 
 
 def in_doubt(server: Server, doubt: Unsupported) -> NoLogin:

@@ -1,5 +1,6 @@
 """Decide whether the findings of `auto` are an error. A gate that checks nothing must not open."""
 
+from service_precheck.auto.advice import ignore_advice
 from service_precheck.core.errors import InvalidInput, Masked
 from service_precheck.discovery.servers.addresses import Broken
 from service_precheck.targets.auto import REQUIRED
@@ -8,7 +9,6 @@ from service_precheck.targets.groups import AUTO
 from service_precheck.targets.target import Target
 
 from .found_targets import Discovery
-from .hints import ignore_advice
 
 # An error lists at most this many settings.
 MAX_LISTED_SETTINGS = 3

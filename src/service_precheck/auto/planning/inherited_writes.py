@@ -4,25 +4,22 @@ The target `env(DATABASE_URL)#migration-dir=db` asks for more, so the gate must 
 standby. Only a bare `env(NAME)`, or an option that chooses a role itself, drops that question.
 """
 
-import math
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Collection, Sequence
 
-from service_precheck.core.causes import WRITE_CAUSES
-from service_precheck.core.errors import NotReady
-from service_precheck.core.verdict import Verdict
+from service_precheck.auto.plan import Step
+from service_precheck.auto.probes.procedure import plan_of, with_plan
+from service_precheck.core.causes import Cause
 from service_precheck.discovery.servers.search import Guess
 from service_precheck.discovery.settings.values import shown
 from service_precheck.discovery.tls_doubts.same_server import Mentions
-from service_precheck.net.attempt import Attempt
 from service_precheck.targets.auto import REQUIRED
 from service_precheck.targets.common_options import TIMEOUT
 from service_precheck.targets.groups import GroupKind, Node, leaves
-from service_precheck.targets.inference import Use, Writes
 from service_precheck.targets.target import Target
 
-from . import hints
+from . import one_minute
 from .host_lists import users_of
-from .writers import writes_to
+from .writers import Writes, taking_writes, writes_to
 from .written_targets import places_of
 
 # Each of these options states a role or a lag, or asks about writes itself.
@@ -49,16 +46,16 @@ def keeping_writes(
             return node
         same = (guess for guess in guesses if _has_same_server(node, alternatives, guess))
         for guess in same:
-            if use := _use(node, guess, replaced, auto, mentions):
-                return node.replace(use=use)
+            if heir := _inheriting(node, guess, replaced, auto, mentions):
+                return heir
         return node
 
     return tuple(keeping(node, node) for node in written)
 
 
 def _drops_question(target: Target) -> bool:
-    is_bare = target.inference is not None and target.inference.is_bare
-    return is_bare or any(name in _ROLE_OPTIONS and value for name, value in target.given)
+    has_role = any(name in _ROLE_OPTIONS and value for name, value in target.given)
+    return has_role or plan_of(target).is_bare
 
 
 def _has_same_subject(target: Target, other: Target) -> bool:
@@ -70,7 +67,7 @@ def _has_same_subject(target: Target, other: Target) -> bool:
 
 def _setting(target: Target) -> str:
     """Return the NAME of `env(NAME)`, or "" for another target."""
-    return "".join(target.inference.settings[:1]) if target.inference else ""
+    return "".join(target.settings[:1])
 
 
 def _has_same_server(target: Target, alternatives: Node, guess: Guess) -> bool:
@@ -84,43 +81,20 @@ def _has_same_server(target: Target, alternatives: Node, guess: Guess) -> bool:
     return guess.places <= places
 
 
-def _use(
+def _inheriting(
     target: Target, guess: Guess, replaced: Collection[str], auto: Target, mentions: Mentions
-) -> Use | None:
-    """Return what a target inherits from a guess for its server, or None."""
+) -> Target | None:
+    """Return a target with the question of a guess for its server, or None if that has none."""
     names = [name for name in guess.settings if shown(name) in replaced]
     if setting := _setting(target):
         names = [name for name in names if shown(name) == setting]
     writes = writes_to(guess._replace(settings=tuple(names)), mentions.index.settings.values)
     if writes is Writes.NO:
         return None
-    users = users_of(guess, mentions)
-    return Use(
-        writes,
-        has_other_user=bool(users - {target.login_user}),
-        is_gates_user=bool(users) and target.login_user not in users,
-        has_one_minute_rule=True,
-        inherited_from=tuple(map(shown, names)),
-        write_timeout=math.inf if auto[REQUIRED] else auto[TIMEOUT],
-    )
-
-
-def probe(target: Target, attempt: Attempt, usual: Callable[[Target, Attempt], Verdict]) -> Verdict:
-    """Run the `usual` probe. If the server rejects writes, show how to drop that question."""
-    try:
-        verdict = usual(target, attempt)
-    except NotReady as error:
-        if error.verdict.cause not in WRITE_CAUSES:
-            raise
-        verdict = error.verdict
-    if verdict.cause not in WRITE_CAUSES:
-        return verdict
-    use = target.use
-    # The gate may go on without writes, but a probe may have asked for them before the user's
-    # options. Only the question about a full server always comes last.
-    if not verdict.client_may_fix and (use.writes is Writes.PERHAPS or use.write_timeout):
-        rest = usual(target.replace(use=use._replace(writes=Writes.NO)), attempt)
-        if not rest.ready:
-            return rest
-    way_out = hints.ignore_advice(use.inherited_from)
-    return hints.with_more_advice(verdict, f"if the application only reads here, {way_out}")
+    waivers = () if auto[REQUIRED] else tuple(one_minute.of_writes(writes, auto[TIMEOUT]))
+    plan = plan_of(target)._replace(inherited_from=tuple(map(shown, names)))
+    if any(Cause.READ_ONLY in waiver.causes for waiver in waivers):
+        # The user's own options allow no exception.
+        plan = plan._replace(steps=(*plan.steps, Step.CHECK_REST))
+    target = taking_writes(target, users_of(guess, mentions))
+    return with_plan(target, plan).replace(waivers=waivers + target.waivers)

@@ -1,9 +1,11 @@
 """Build the targets for the servers that `discovery` finds, with the options of `auto`."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import partial
 from typing import NamedTuple
 
+from service_precheck.auto.plan import Step
+from service_precheck.auto.probes.procedure import plan_of, with_plan
 from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
 from service_precheck.core.file_settings import NO_FILES, FileSettings
@@ -22,16 +24,17 @@ from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.common_options import INTERVAL, ON_TIMEOUT, OPTIONAL, TIMEOUT
 from service_precheck.targets.groups import Node, is_auto, leaves, map_leaves
-from service_precheck.targets.inference import Use
 from service_precheck.targets.option import Given
 from service_precheck.targets.syntax.template import Phrase, TargetTemplate
 from service_precheck.targets.target import Target
+from service_precheck.targets.waivers import Waiver
 
-from . import lockouts, login_targets, warnings
+from . import login_targets, one_minute, warnings
 from .host_lists import LISTED, is_listed
 from .inherited_writes import keeping_writes
 from .localhost import Surroundings, reason_to_skip
-from .writers import writes_to
+from .passwords import Asker, Spare, decide
+from .writers import Writes, taking_writes, writes_to
 from .written_targets import places_of, replaced_by, with_doubt_from
 
 
@@ -56,6 +59,15 @@ class Discovery(NamedTuple):
         return bool(self.targets) or any(isinstance(reason, Replaced) for reason in reasons)
 
 
+class _Login(NamedTuple):
+    """How the application uses one login. The settings have these `users` for the same server."""
+
+    share: Guess
+    writes: Writes
+    users: set[str]
+    absences: tuple[Waiver, ...]
+
+
 def discover(
     environment: Mapping[str, str],
     auto: Target,
@@ -73,8 +85,8 @@ def discover(
     Without `where`, the gate has no command, and nothing listens at `localhost`.
     """
     where = where or Surroundings(Runtime.MACHINE if pod is None else Runtime.POD, lambda _: True)
-    # After a rotation, each replica's monitor would keep sending the old password.
-    spares_accounts = where.caller is Caller.MONITOR and not auto.has(LOGIN)
+    is_monitor = where.caller is Caller.MONITOR and not auto.has(LOGIN)
+    asker = Asker.MONITOR if is_monitor else Asker.AUTO
     settings = Settings(environment, files)
     mentions = Mentions(ServerIndex(settings), settings.exact)
     own = tuple(node for node in written if not is_auto(node))
@@ -98,19 +110,12 @@ def discover(
             skipped |= dict.fromkeys(map(shown, guess.settings), Replaced(REPLACED))
             continue
         logins = [(share, with_doubt_from(same, server)) for share, server in logins]
-        built = _built(guess, logins, auto, mentions, spares_accounts=spares_accounts)
-        use = Use(
-            has_other_user=len({server.connections[0].user for _, server in logins}) > 1,
-            has_one_minute_rule=not auto[REQUIRED],
-            may_be_leftover=not _has_password(guess, mentions),
-            has_local_server=any(isinstance(reason, Local) for reason in skipped.values()),
-            is_localhost=guess.is_localhost,
-            may_start_later=guess.is_localhost and where.runtime is Runtime.POD,
-            has_command=where.caller is Caller.GATE_WITH_COMMAND,
-        )
-        for share, node in built:
-            writes = writes_to(share, settings.values)
-            nodes.append(_finished(node, share, auto, use._replace(writes=writes)))
+        users = {server.connections[0].user for _, server in logins}
+        absences = tuple(_absences(guess, mentions, where, skipped))
+        for share, node in _built(guess, logins, auto, mentions, asker):
+            login = _Login(share, writes_to(share, settings.values), users, absences)
+            found = map_leaves(node, partial(_found, login=login, auto=auto, caller=where.caller))
+            nodes.append(found.replace(given=found.given + _options(auto)))
     names = {name for name, reason in skipped.items() if isinstance(reason, Replaced)}
     if names and not auto[OPTIONAL]:
         all_guesses = search(mentions.index, auto[IGNORE], (), pod).guesses
@@ -130,32 +135,43 @@ def _has_password(guess: Guess, mentions: Mentions) -> bool:
     return any(has_login(own) and not own.sources.empty_password for own in found)
 
 
+def _absences(
+    guess: Guess, mentions: Mentions, where: Surroundings, skipped: dict[str, Skip]
+) -> Iterator[Waiver]:
+    """Yield the waivers for a server that never exists."""
+    if guess.is_localhost and where.runtime is Runtime.POD:
+        yield one_minute.started_later()
+    if not _has_password(guess, mentions):
+        has_local = any(isinstance(reason, Local) for reason in skipped.values())
+        yield one_minute.leftover(is_localhost=guess.is_localhost, has_local_server=has_local)
+
+
 def _built(
-    guess: Guess,
-    logins: list[tuple[Guess, Server]],
-    auto: Target,
-    mentions: Mentions,
-    *,
-    spares_accounts: bool,
+    guess: Guess, logins: list[tuple[Guess, Server]], auto: Target, mentions: Mentions, asker: Asker
 ) -> list[tuple[Guess, Node]]:
     """Return the nodes for one server, each with its share of the settings."""
-    settings = mentions.index.settings
     if not auto[LOGIN]:
         return [(guess, login_targets.without_login(guess.addresses, warnings.NOT_REQUESTED))]
     if not logins:
         return [(guess, _without_password(guess, mentions))]
-    server = logins[0][1]
-    if server.connections[0].scheme in ("mqtt", "mqtts"):
-        return [
-            (guess, login_targets.without_login(guess.addresses, warnings.sparing_session(server)))
-        ]
-    if not spares_accounts:
-        return [(share, _with_login(server, settings)) for share, server in logins]
-    return [
-        (share, map_leaves(_with_login(server, settings), lockouts.sparing))
-        for share, server in logins
-        if not lockouts.always_risks_account(server)
-    ] or [(guess, login_targets.without_login(guess.addresses, lockouts.NO_LOGIN))]
+    settings = mentions.index.settings
+    builder = Builder(Variables(settings.variables, files=settings.files), probed=True)
+    validate = partial(builder.checked, template=TargetTemplate("", Phrase(), ()), is_found=True)
+    nodes, spared = [], []
+    for share, server in logins:
+        try:
+            decision = decide(server, (), builder.variables, asker)
+            node = login_targets.build(server, decision, builder.variables, validate)
+        except UsageError as error:
+            # A problem with a value only prevents the login.
+            no_login = warnings.in_doubt(server, Unsupported(error.errors[0]))
+            nodes.append((share, login_targets.only_answering(server, no_login)))
+            continue
+        if isinstance(decision, Spare):
+            spared.append((guess, node))
+        else:
+            nodes.append((share, node))
+    return nodes or spared[:1]
 
 
 def _without_password(guess: Guess, mentions: Mentions) -> Node:
@@ -170,26 +186,26 @@ def _without_password(guess: Guess, mentions: Mentions) -> Node:
     return login_targets.without_password(server, settings.values, settings.files)
 
 
-def _with_login(server: Server, settings: Settings) -> Node:
-    """Return the targets that log in to a server. A problem with a value only prevents that."""
-    builder = Builder(Variables(settings.variables, files=settings.files), probed=True)
-    validate = partial(builder.checked, template=TargetTemplate("", Phrase(), ()), is_found=True)
-    try:
-        return login_targets.for_server(server, (), builder.variables, validate)
-    except UsageError as error:
-        no_login = warnings.in_doubt(server, Unsupported(error.errors[0]))
-        return login_targets.only_answering(server, no_login)
-
-
-def _finished(node: Node, guess: Guess, auto: Target, use: Use) -> Node:
-    """Return a node with its evidence, and with the options of `auto`."""
-
-    def found(target: Target) -> Target:
-        target = target.replace(found_in=tuple(map(shown, guess.settings)), use=use)
-        return target.with_default(INTERVAL, auto[INTERVAL])
-
-    node = map_leaves(node, found)
-    return node.replace(given=node.given + _options(auto))
+def _found(target: Target, login: _Login, auto: Target, caller: Caller) -> Target:
+    """Return a target with its evidence, and with what only `auto` adds to a plan."""
+    plan = plan_of(target)
+    awaits_file = caller is Caller.GATE_WITH_COMMAND
+    plan = plan._replace(
+        steps=(*plan.steps, Step.ANSWER_UNVERIFIED) if plan.logs_in else plan.steps,
+        verification=plan.verification._replace(awaits_file=awaits_file),
+        is_main=login.writes is Writes.YES,
+    )
+    if login.writes is not Writes.NO:
+        target = taking_writes(target, login.users)
+    if not auto[REQUIRED]:
+        waivers = (
+            *one_minute.of_guess(target),
+            *one_minute.of_writes(login.writes),
+            *login.absences,
+        )
+        target = target.replace(waivers=waivers)
+    target = target.replace(found_in=tuple(map(shown, login.share.settings)))
+    return with_plan(target, plan).with_default(INTERVAL, auto[INTERVAL])
 
 
 def _options(auto: Target) -> Given:
@@ -205,5 +221,5 @@ def settings_behind(node: Node) -> tuple[str, ...]:
     """Return the names of the settings that have supplied a target or a group."""
     names: list[str] = []
     for target in leaves(node):
-        names += target.found_in + (target.inference.settings if target.inference else ())
+        names += target.found_in + target.settings
     return tuple(dict.fromkeys(names))

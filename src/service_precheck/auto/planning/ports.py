@@ -4,14 +4,15 @@ Many servers open their port long before they work. The target keeps its name. I
 of another kind at its first reply, and a silent one after a minute.
 """
 
+from service_precheck.auto.plan import Plan, Step
+from service_precheck.auto.probes.procedure import with_plan
 from service_precheck.catalogue.lookup import BACKING_SERVICES
-from service_precheck.core.verdict import Verdict
-from service_precheck.net.attempt import Attempt
 from service_precheck.targets import schemes
 from service_precheck.targets.common_options import COMMON
 from service_precheck.targets.groups import GroupKind, Node
-from service_precheck.targets.inference import Check, Inference
 from service_precheck.targets.target import Target
+
+from . import one_minute
 
 # A check of MySQL's port already ends with a login, and many other programs use the port of S3.
 _SCHEMES = {
@@ -28,23 +29,8 @@ def with_protocols(node: Node) -> Node:
             return node
         return node.replace(members=tuple(map(with_protocols, node.members)))
     has_tcp_option = any(option not in COMMON for option in node.given_options)
-    if not node.bare or node.inference or has_tcp_option or node.port not in _SCHEMES:
+    if not node.bare or node.procedure or has_tcp_option or node.port not in _SCHEMES:
         return node
-    scheme = schemes.built_in(_SCHEMES[node.port])
-    inference, use = (
-        Inference(check=Check.WRITTEN_PORT),
-        node.use._replace(has_one_minute_rule=True),
-    )
-    return node.replace(scheme=scheme, path="/", inference=inference, use=use)
-
-
-def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return the verdict on such a target."""
-    from . import anonymous_probe, hints  # noqa: PLC0415 other ports do not need them
-
-    verdict = anonymous_probe.probe(target, attempt)
-    if verdict.ready or not attempt.accepted or "tcp://" in verdict.hint:
-        return verdict
-    # The options in the protocol's hints need a target with its scheme.
-    verdict = hints.with_place(verdict, f"the target {target.scheme.name}://{target.where()}")
-    return hints.with_more_advice(verdict, f"to check only the port, write tcp://{target.where()}")
+    waivers = one_minute.OF_WRITTEN_PORT
+    target = node.replace(scheme=schemes.built_in(_SCHEMES[node.port]), path="/", waivers=waivers)
+    return with_plan(target, Plan((Step.ANSWER,), is_written_port=True))

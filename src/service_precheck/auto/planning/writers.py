@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping
+from enum import Enum, auto
 
 from service_precheck.discovery.servers.search import Guess
 from service_precheck.discovery.settings.names import key_named
@@ -12,7 +13,8 @@ from service_precheck.discovery.settings.words import (
     product_named,
     words_in,
 )
-from service_precheck.targets.inference import Writes
+from service_precheck.targets.requirements import Must
+from service_precheck.targets.target import Target
 
 _READING = {
     *("read", "reader", "readers", "readonly", "readreplica", "ro", "replica", "replicas"),
@@ -25,6 +27,27 @@ _ACCEPTS_REPLICA = (
     r"(?!(any|read-write|master|primary)\b)"
     r"|read_?only(=|%3D)(on|true|1)"
 )
+
+
+class Writes(Enum):
+    """Whether the application writes to a server, according to its settings."""
+
+    NO = auto()
+    # The setting has a special purpose, as in `REPORTS_DB_URL`, so it may name a replica.
+    PERHAPS = auto()
+    YES = auto()
+
+
+def taking_writes(target: Target, users: set[str]) -> Target:
+    """Return a target that must take writes. The settings have these `users` for its server."""
+    must = {Must.TAKE_WRITES}
+    # A user that only the gate has may be read-only.
+    if target.scheme.name == "postgresql" and (not users or target.login_user in users):
+        must.add(Must.LET_USER_WRITE)
+        # The application may migrate as its other user.
+        if len(users) <= 1:
+            must.add(Must.HAVE_USABLE_DATABASE)
+    return target.replace(must=target.must | must)
 
 
 def writes_to(guess: Guess, values: Mapping[str, str]) -> Writes:
