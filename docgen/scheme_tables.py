@@ -13,7 +13,7 @@ The mark of a scheme also covers its variant with TLS.
 from typing import TYPE_CHECKING
 
 from service_precheck.core import remedies
-from service_precheck.migrations.needs import MIGRATION_OPTIONS
+from service_precheck.migrations.options import MIGRATION_OPTIONS
 from service_precheck.migrations.tools import OLD_DRIZZLE, TOOLS
 from service_precheck.targets import schemes
 from service_precheck.targets.common_options import COMMON

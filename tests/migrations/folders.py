@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from service_precheck import reading
-from service_precheck.migrations.needed import NeededMigrations
+from service_precheck.migrations.candidates import NeededMigrations
 from service_precheck.migrations.tools import DJANGO, OLD_DRIZZLE, TYPEORM, MigrationTool
 from service_precheck.targets.target import Target
 

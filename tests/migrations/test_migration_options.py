@@ -8,7 +8,7 @@ import pytest
 from service_precheck import reading
 from service_precheck.core.errors import UsageError
 from service_precheck.migrations.files.listing import MAX_DEPTH
-from service_precheck.migrations.needs import (
+from service_precheck.migrations.options import (
     MIGRATION_TABLE,
 )
 from service_precheck.migrations.tools import DJANGO, TOOLS, MigrationTool

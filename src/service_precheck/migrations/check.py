@@ -13,10 +13,10 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.targets.options.schema import MIGRATION
 from service_precheck.targets.target import Target
 
+from .candidates import NeededMigrations
 from .histories import History, Progress
 from .migration import Migration
-from .needed import NeededMigrations
-from .needs import read_needs
+from .options import read_needs
 from .pending import Pending, Stall, behind, first_of, ignoring, urgent
 from .revisions import check_revisions
 from .tables import USE_A_COLUMN, Recorded, SqlSession, read_tables

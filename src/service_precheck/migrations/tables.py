@@ -9,8 +9,8 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.text import listed
 from service_precheck.net.sql import MAX_ALL_ROWS, WHO_MIGRATES, Row, is_true
 
-from .needed import Candidate, NeededMigrations
-from .needs import TABLE_PATTERN
+from .candidates import Candidate, NeededMigrations
+from .options import TABLE_PATTERN
 from .pending import urgent
 from .tools import TOOLS, MigrationTool
 

@@ -16,7 +16,7 @@ from harness.process import Gate
 from harness.protocols.postgresql.server import PostgreSQL
 from service_precheck import reading
 from service_precheck.core.causes import Cause
-from service_precheck.migrations.needs import read_needs
+from service_precheck.migrations.options import read_needs
 from service_precheck.net.attempt import Shared
 from service_precheck.targets.target import Target
 from tests.migrations.real.databases import PASSWORD, PostgreSQLShop

@@ -6,7 +6,7 @@ from service_precheck.connections.connection import Connection
 from service_precheck.connections.demands import Tls
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
-from service_precheck.migrations.needs import (
+from service_precheck.migrations.options import (
     MIGRATION_OPTIONS,
     MIGRATION_TABLE,
     waits_for_migrations,

@@ -6,7 +6,7 @@ from service_precheck.connections.connection import Connection
 from service_precheck.connections.services import libpq
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
-from service_precheck.migrations.needs import MIGRATION_OPTIONS, with_migration_table
+from service_precheck.migrations.options import MIGRATION_OPTIONS, with_migration_table
 from service_precheck.targets.option import Option
 from service_precheck.targets.options import security
 from service_precheck.targets.options.readiness import DATABASE, MAX_LAG, ROLE

@@ -19,7 +19,7 @@ from service_precheck.arguments import (
 from service_precheck.connections.text import strictly_decoded
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
 from service_precheck.core.runtime import Runtime
-from service_precheck.migrations.needs import check_options
+from service_precheck.migrations.options import check_options
 from service_precheck.reading import TARGETS_VARIABLE, builder_for, lines, names_files, parse_all
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import (

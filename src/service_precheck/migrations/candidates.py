@@ -1,4 +1,4 @@
-"""The result of `needs.read_needs`. Only a target that waits for migrations loads this module."""
+"""The tools that fit an application's files, each with its migrations. `options` builds them."""
 
 from typing import NamedTuple
 

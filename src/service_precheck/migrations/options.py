@@ -15,7 +15,7 @@ from .migration import Migration
 from .tools import ALEMBIC, BY_NAME, TOOLS, MigrationTool
 
 if TYPE_CHECKING:
-    from .needed import NeededMigrations
+    from .candidates import NeededMigrations
 
 TABLE_PATTERN = re.compile(r"([\w$-]+\.)?[\w$-]+")
 _CHOOSE = InvalidInput(
@@ -45,8 +45,8 @@ def with_needs(target: Target) -> Target:
 def read_needs(target: Target) -> NeededMigrations:
     """Return what a target and its folders require. Raises UsageError."""
     # Most targets have no migrations, and these modules slow the start.
+    from .candidates import Candidate, NeededMigrations  # noqa: PLC0415
     from .files.folders import read_all  # noqa: PLC0415
-    from .needed import Candidate, NeededMigrations  # noqa: PLC0415
     from .revision_graph import Revisions  # noqa: PLC0415
 
     # `check_options` requires a tool or a folder.
