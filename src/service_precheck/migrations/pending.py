@@ -8,9 +8,10 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import duration
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.sql import WHO_MIGRATES
 from service_precheck.system import clock
 from service_precheck.targets.spelling import quoted
+
+from .advice import WHO_MIGRATES
 
 # After this many seconds without progress, the hint doubts that the files will ever run.
 STALLED_SECONDS = 180.0

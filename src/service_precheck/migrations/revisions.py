@@ -1,9 +1,9 @@
 """Compare Alembic's table, which has only the newest revision of each branch, with the files."""
 
 from service_precheck.core.secrets import printable
-from service_precheck.net.sql import WHO_MIGRATES
 from service_precheck.targets.spelling import quoted
 
+from .advice import WHO_MIGRATES
 from .pending import Pending, behind, first_of, ignoring, urgent
 from .revision_graph import Revisions
 

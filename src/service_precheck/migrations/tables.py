@@ -7,8 +7,9 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import listed
-from service_precheck.net.sql import MAX_ALL_ROWS, WHO_MIGRATES, Row, is_true
+from service_precheck.net.sql import MAX_ALL_ROWS, Row, is_true
 
+from .advice import WHO_MIGRATES
 from .candidates import Candidate, NeededMigrations
 from .options import TABLE_PATTERN
 from .pending import urgent

@@ -1,10 +1,7 @@
 """Interpret the results of SQL queries, for all SQL schemes."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager
-
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import blocked
 
 # PostgreSQL's false, the same as a text, and the value of a setting.
 _FALSE = ("f", "false", "off")
@@ -12,9 +9,6 @@ _FALSE = ("f", "false", "off")
 MAX_ALL_ROWS = 100_000
 # The most bytes of a result with many rows.
 MAX_ALL_ROWS_BYTES = 1 << 24
-WHO_MIGRATES = (
-    "a Job or another process must run the migrations, without waiting for this application"
-)
 
 Row = tuple[str | None, ...]
 
@@ -22,18 +16,6 @@ Row = tuple[str | None, ...]
 def is_true(value: str | None) -> bool:
     """Return True for the text that PostgreSQL or MySQL sends for a true condition."""
     return value in ("t", "1")
-
-
-@contextmanager
-def expecting_migration() -> Iterator[None]:
-    """Add the hint of a pending migration if the block misses a table, a column or a row."""
-    try:
-        yield
-    except NotReady as error:
-        if error.verdict.cause is not Cause.MISSING_OBJECT:
-            raise
-        hint = "; ".join(filter(None, (WHO_MIGRATES, error.verdict.hint)))
-        raise NotReady(error.verdict.replace(hint=hint)) from error
 
 
 def check_row(peer: str, row: Row | None) -> None:

@@ -7,7 +7,7 @@ Each `check_` function returns a description for the verdict, or raises NotReady
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
-from service_precheck.net.sql import expecting_migration
+from service_precheck.migrations.advice import expecting_migration
 from service_precheck.targets.options.schema import split_column
 
 from . import errors

@@ -26,10 +26,11 @@ from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked, cannot_log_in
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready, requires_login
+from service_precheck.migrations.advice import expecting_migration
 from service_precheck.migrations.options import waits_for_migrations
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
-from service_precheck.net.sql import check_row, expecting_migration
+from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probing import aws, connections, sslcert

@@ -11,7 +11,8 @@ from typing import NamedTuple
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
-from service_precheck.net.sql import expecting_migration, is_true
+from service_precheck.migrations.advice import expecting_migration
+from service_precheck.net.sql import is_true
 from service_precheck.targets.options.schema import split_column
 
 from .quoting import EQUALS, identifier, literal, stored_name

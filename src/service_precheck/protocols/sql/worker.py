@@ -13,8 +13,9 @@ import sqlalchemy as sa
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
+from service_precheck.migrations.advice import expecting_migration
 from service_precheck.net.failures import unproven
-from service_precheck.net.sql import check_row, expecting_migration
+from service_precheck.net.sql import check_row
 
 from .errors import explain
 
