@@ -161,6 +161,19 @@ def test_a_release_with_only_a_baseline(rows: str, is_ready: bool, tmp_path: Pat
     assert verdict(f"#migration-dir={tmp_path}", {FLYWAY: rows}).ready == is_ready
 
 
+@pytest.mark.parametrize(
+    ("applied", "is_ready"),
+    [("0001_a", False), ("0002_b", False), ("0001_a 0002_b", True), ("0001_all", True)],
+)
+def test_a_squashed_django_migration(applied: str, is_ready: bool, tmp_path: Path) -> None:
+    """It needs its own row, or a row for each migration that it replaces."""
+    text = "class Migration(Base):\n    replaces = [('shop', '0001_a'), ('shop', '0002_b')]\n"
+    write(tmp_path, "shop/migrations/__init__.py")
+    write(tmp_path, "shop/migrations/0001_all.py", text=text)
+    rows = ", ".join(f"(1, 'shop', '{name}')" for name in applied.split())
+    assert verdict(f"#migration-dir={tmp_path}", {DJANGO: rows}).ready == is_ready
+
+
 def test_several_tables() -> None:
     """The table of another tool does not count."""
     tables = {FLYWAY: "(1, '9', 'SQL', 1)", GOLANG: "(99, 0)", "own (version)": "(10)"}
