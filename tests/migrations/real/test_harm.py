@@ -63,7 +63,8 @@ def test_a_locked_history(database: ShopDatabase, project: GolangMigrateProject,
     """If a migration locks the history, the server ends our wait, and no request stays queued."""
     with database.locked("schema_migrations"):
         verdict = ask(f"{database.target}{TOOL}#migration=9", timeout=2)
-        assert verdict.cause in ("not-ready", "no-reply"), verdict
+        assert verdict.cause == "not-ready", verdict
+        assert "has locked" in verdict.hint
         assert not verdict.final
         # An overloaded server may be late. The test's own timeout ends this loop.
         while database.is_blocked("app"):

@@ -478,6 +478,18 @@ def test_an_error_of_the_storage_engine(ask: Ask) -> None:
     assert "Tablespace is missing" in verdict.seen
 
 
+@pytest.mark.parametrize(
+    ("code", "cause"), [(1205, "not-ready"), (1969, "no-reply"), (3024, "no-reply")]
+)
+def test_a_locked_table(ask: Ask, code: int, cause: str) -> None:
+    """The hint names the lock, whichever of the session's timeouts ends the wait for it."""
+    replies = packet(2, OK), packet(1, OK), error(1, code, b"timeout exceeded", b"#HY000")
+    with Server(converse(greeting(), *replies)) as server:
+        verdict = ask(target(server, options="#table=shop.users"))
+    assert verdict.cause == cause
+    assert "locked the table" in verdict.hint
+
+
 def test_missing_variables(ask: Ask) -> None:
     """With `role=primary`, a server is not ready if it does not report whether its read-only modes
     are on."""

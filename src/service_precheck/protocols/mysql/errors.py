@@ -15,6 +15,7 @@ NEEDS_TLS = 3159
 UNKNOWN_DATABASE = 1049
 # The firewalls of MySQL Enterprise, MaxScale and ProxySQL block a statement with these codes.
 BLOCKED_BY_FIREWALL = (1045, 1141, 1148)
+_STATEMENT_TIMEOUTS = (1969, 3024)
 _CODES = (
     # The server has run out of connections, threads or memory, or the account has reached a limit.
     (Cause.OVERLOADED, (1037, 1038, 1040, 1041, 1135, 1203, 1226)),
@@ -36,8 +37,9 @@ _CODES = (
     (Cause.NOT_READY, (1047, 1053, 1927, 3032, 4031)),
     # `init_connect` has failed, a subquery returns several rows, or ProxySQL reaches no server.
     (Cause.NOT_READY, (1184, 1242, 9001)),
-    # A lock or a query exceeded the timeout that the probe sets.
-    (Cause.NO_REPLY, (1205, 1969, 3024)),
+    # The wait for a lock, or a whole statement, exceeded the timeout that the probe sets.
+    (Cause.NOT_READY, (1205,)),
+    (Cause.NO_REPLY, _STATEMENT_TIMEOUTS),
     # The query tries to write, or it is invalid. For example, its syntax is wrong, no database is
     # selected, a column is ambiguous, or a GROUP BY or JOIN is not allowed.
     (Cause.FAILED, (1792, 1046, 1052, 1064, 1111, 1221)),
@@ -60,6 +62,7 @@ _HINTS = {
     1142: "run GRANT SELECT ON DATABASE.TABLE TO USER; a missing table gives the same error",
     1184: "check the statements in init_connect; the server's log contains their error",
     1203: "raise max_user_connections, or close other connections of this account",
+    1205: "another session has locked the table, such as a migration",
     1226: "raise the limits of this account, such as MAX_USER_CONNECTIONS",
     1227: "run GRANT REPLICA MONITOR (MariaDB) or GRANT REPLICATION CLIENT (MySQL) ON *.* TO USER",
     # MariaDB also returns this error for some unknown names.
@@ -101,6 +104,9 @@ def explain(
         # The login has succeeded, so this is about another account or a missing privilege.
         cause = Cause.FORBIDDEN
         hint = "check the user's privileges, and that the DEFINER of each view or function exists"
+    elif of_table and error.code in _STATEMENT_TIMEOUTS:
+        # The timeout for locks is at least a second, so this one comes first in a short attempt.
+        hint = "another session may have locked the table, such as a migration"
     elif tls_off and error.code == 1045:
         hint = "if the account requires TLS, use #tls=prefer"
     elif "(using password: NO)" in error.message:

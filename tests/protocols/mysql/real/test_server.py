@@ -335,7 +335,7 @@ def test_a_locked_table(ask: Ask, db: MariaDB) -> None:
     aborted = db.status("Aborted_clients")
     with db.connect() as holder, holder.cursor() as cursor:
         cursor.execute("LOCK TABLES shop.orders WRITE")
-        not_ready(ask(target, timeout=2.5), "no-reply", f"{db.place} returned error ")
+        not_ready(ask(target, timeout=2.5), "not-ready", f"{db.place} returned error 1205")
         not_ready(ask(target, timeout=1.0), "no-reply", f"{db.place} ")
         count = "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'app'"
         db.daemon.wait_until(lambda: db.sql(count) == [(0,)])
