@@ -3,6 +3,8 @@
 SQLite holds the tables, and runs the gate's own queries.
 """
 
+import hashlib
+import json
 import sqlite3
 from collections.abc import Collection
 from contextlib import closing
@@ -172,6 +174,39 @@ def test_a_squashed_django_migration(applied: str, is_ready: bool, tmp_path: Pat
     write(tmp_path, "shop/migrations/0001_all.py", text=text)
     rows = ", ".join(f"(1, 'shop', '{name}')" for name in applied.split())
     assert verdict(f"#migration-dir={tmp_path}", {DJANGO: rows}).ready == is_ready
+
+
+@pytest.mark.parametrize(
+    ("journal", "rows", "needs"),
+    [
+        ("a1 b2 c4", "a1 b3 c4", ""),
+        ("a1 b2", "a1 b9", ""),
+        ("a1 b2", "a1 x2", ""),
+        ("a1 b2 c4", "a1 b3", "c4"),
+        ("a1 b2 c4", "a1 c4", "b2"),
+        ("a1 b4", "a1 b3", "b4"),
+        ("a1 a2 c4", "a1 c4", "a2"),
+        ("a1 a2 c4", "a3 c4", "a2"),
+    ],
+    ids=["corrected", "latest", "edited", "pending", "skipped", "runs again", "equal", "one row"],
+)
+def test_the_times_in_drizzles_journal(journal: str, rows: str, needs: str, tmp_path: Path) -> None:
+    """A row with another time counts for one file with its hash, unless Drizzle will run that file.
+
+    Each word is the text of a file, and then its time.
+    """
+    entries = [{"tag": word, "when": int(word[1])} for word in journal.split()]
+    write(tmp_path, "meta/_journal.json", text=json.dumps({"entries": entries}))
+    for word in journal.split():
+        write(tmp_path, f"{word}.sql", text=word[0])
+    values = (
+        f"({time}, '{hashlib.sha256(text.encode()).hexdigest()}')" for text, time in rows.split()
+    )
+    found = verdict(
+        f"#migration-dir={tmp_path}", {"__drizzle_migrations (created_at, hash)": ", ".join(values)}
+    )
+    assert found.ready == (not needs)
+    assert found.seen.partition(" needs ")[2] == needs
 
 
 def test_several_tables() -> None:

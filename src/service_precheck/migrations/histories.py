@@ -125,10 +125,31 @@ class SqlxHistory(NumberedHistory):
 
 
 class OldDrizzleHistory(NumberedHistory):
-    """Before 1.0, Drizzle stores a migration's timestamp, and runs only those after the latest."""
+    """Before 1.0, Drizzle stores a migration's timestamp, and runs only those after the latest.
+
+    If somebody corrects a timestamp in the journal, only the hash still leads to the row. Two files
+    may be equal, so each row counts for one of them.
+    """
+
+    def __init__(self, rows: Iterable[Row]) -> None:
+        self._hashes: dict[str, str] = {}
+        super().__init__(rows)
+
+    def add(self, row: list[str]) -> None:
+        timestamp, sha256 = row
+        self._hashes[timestamp] = sha256
+        self._record(timestamp, has_succeeded=True)
 
     def missing(self, needed: Sequence[Migration]) -> list[Migration]:
-        return [migration for migration in needed if str(migration.timestamp) not in self.applied]
+        in_journal = {str(migration.timestamp) for migration in needed}
+        unclaimed = [sha256 for time, sha256 in self._hashes.items() if time not in in_journal]
+        missing = []
+        for migration in (each for each in needed if str(each.timestamp) not in self.applied):
+            if migration.sha256 in unclaimed and self.skips(migration):
+                unclaimed.remove(migration.sha256)
+            else:
+                missing.append(migration)
+        return missing
 
     def skips(self, migration: Migration) -> bool:
         return any(int(timestamp) > migration.timestamp for timestamp in self.applied)

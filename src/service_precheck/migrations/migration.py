@@ -19,6 +19,7 @@ class Migration(NamedTuple):
     java_class: the name of the class, if Flyway runs it as one.
     checksum: Flyway's checksum of a repeatable migration, or None if the gate cannot compute it.
     timestamp: the time in Drizzle's journal, in milliseconds.
+    sha256: the hash of Drizzle's file in hexadecimal, or None if the file is missing.
     subfolder: where TypeORM's file is below the folder, or "".
     """
 
@@ -28,4 +29,5 @@ class Migration(NamedTuple):
     java_class: str = ""
     checksum: int | None = None
     timestamp: int = 0
+    sha256: str | None = None
     subfolder: str = ""

@@ -131,7 +131,7 @@ DRIZZLE = MigrationTool(
 )
 # Drizzle before 1.0. Its rows have no names, so `#migration=` does not work with it.
 OLD_DRIZZLE = DRIZZLE._replace(
-    values=("created_at",),
+    values=("created_at", "hash"),
     history=histories.OldDrizzleHistory,
     ids="(?!)",
     files=r"meta/_journal\.json",

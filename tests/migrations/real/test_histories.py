@@ -145,6 +145,17 @@ def test_drizzle_skips_an_older_migration(database, tmp_path):
     assert verdict.urgent_hint.endswith("#migration-ignore=0009_orders")
 
 
+def test_drizzle_with_a_corrected_time(database, tmp_path):
+    """The row keeps the time with which the migration ran. Its hash shows that it has run."""
+    project = OldDrizzleProject(tmp_path, database)
+    project.add(9)
+    project.migrate()
+    journal = project.folder / "meta/_journal.json"
+    journal.write_text(journal.read_text().replace(project.id(9), project.id(8)))
+    project.migrate()
+    project.release(9).assert_starts()
+
+
 def test_flyway_with_its_own_schema_and_table(database: ShopDatabase, tmp_path: Path) -> None:
     """#migration-table= finds the table, and the row for the new schema is not a migration.
 

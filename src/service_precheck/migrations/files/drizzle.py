@@ -5,7 +5,7 @@ import json
 from service_precheck.core.errors import invalid
 from service_precheck.migrations.migration import Migration
 
-from .listing import Folder
+from .listing import Folder, read_file
 
 JOURNAL = "meta/_journal.json"
 
@@ -16,7 +16,15 @@ def read_migrations(folder: Folder) -> list[Migration]:
         return []
     try:
         entries = json.loads(folder.read(JOURNAL))["entries"]
-        return [Migration(str(entry["tag"]), timestamp=int(entry["when"])) for entry in entries]
+        times = [(str(entry["tag"]), int(entry["when"])) for entry in entries]
     except ValueError, LookupError, TypeError, OverflowError, RecursionError:
         problem = f"{folder.files[JOURNAL]} is not a journal of Drizzle"
         raise invalid(problem, 'write JSON with "entries" that have "tag" and "when"') from None
+    return [Migration(tag, timestamp=when, sha256=_hash(folder, tag)) for tag, when in times]
+
+
+def _hash(folder: Folder, tag: str) -> str | None:
+    import hashlib  # noqa: PLC0415 it loads OpenSSL, which no other tool needs
+
+    path = folder.files.get(f"{tag}.sql")
+    return hashlib.sha256(read_file(path)).hexdigest() if path else None
