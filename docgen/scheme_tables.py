@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from service_precheck.core import remedies
 from service_precheck.migrations.options import MIGRATION_OPTIONS
-from service_precheck.migrations.tools import OLD_DRIZZLE, TOOLS
+from service_precheck.migrations.tools import OLD_DRIZZLE, TOOLS, UNDERSCORED_SEQUELIZE
 from service_precheck.targets import schemes
 from service_precheck.targets.common_options import COMMON
 from service_precheck.targets.option import AnyOption
@@ -90,6 +90,8 @@ def migration_tools() -> str:
         "|---|---|---|---|",
     ]
     for tool in sorted(TOOLS, key=lambda tool: tool.name.lower()):
+        if tool is UNDERSCORED_SEQUELIZE:
+            continue
         name = f"{tool.name} before 1.0" if tool is OLD_DRIZZLE else tool.name
         file = f"`{tool.example_file}`" if tool.files else "not supported"
         example = f"`{tool.example_id}`" if tool.accepts(tool.example_id) else "not supported"

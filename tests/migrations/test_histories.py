@@ -38,6 +38,7 @@ GOOSE = "goose_db_version (id, version_id, is_applied)"
 SQLX = "_sqlx_migrations (version, success, execution_time)"
 KNEX = "knex_migrations (id, name, batch)"
 SEQUELIZE = "SequelizeMeta (name)"
+UNDERSCORED = "sequelize_meta (name)"
 TOOL_OF = {
     GOOSE: "goose",
     SQLX: "sqlx",
@@ -314,6 +315,12 @@ def test_an_alembic_revision_named_env(tmp_path):
         ({SEQUELIZE: "('1_a.js')"}, "Sequelize on db is at 1_a, needs 2_b"),
         ({KNEX: "(1, 'other.js', 1)", SEQUELIZE: "('1_a.js'), ('2_b.js')"}, "has Sequelize's"),
         ({KNEX: "(1, '1_a.js', 1)", SEQUELIZE: "('1_a.js'), ('2_b.js')"}, "=knex or sequelize"),
+        ({UNDERSCORED: "('1_a.js'), ('2_b.js')"}, "has Sequelize's"),
+        ({UNDERSCORED: "('1_a.js')"}, "Sequelize on db is at 1_a, needs 2_b"),
+        (
+            {SEQUELIZE: "('1_a.js')", UNDERSCORED: "('1_a.js'), ('2_b.js')"},
+            "#migration-table=SequelizeMeta or sequelize_meta",
+        ),
         ({"orders (id)": "(1)"}, "has no table of Knex, Kysely or Sequelize yet"),
         ({"migrations (id, name, batch)": "(1, '1_a.js', 1)"}, "#migration-table=main.migrations"),
         ({"migrations (id, timestamp, name)": "(1, 1, 'A')"}, "a Job or another process"),

@@ -62,9 +62,12 @@ def _in_use(tables: list[Recorded], peer: str) -> Recorded:
     """
     related = list(filter(_has_any, tables)) if len(tables) > 1 else []
     if len(related) > 1 and not all(map(_has_all, related)):
-        names = [table.candidate.tool.name for table in related]
+        names = list(dict.fromkeys(table.candidate.tool.name for table in related))
         seen = f"{peer} has tables of {listed(names)}, and not all migrations in each"
         hint = f"write #migration-tool={' or '.join(names).lower()}"
+        if len(names) == 1:
+            choices = " or ".join(table.candidate.tool.table for table in related)
+            hint = f"write #migration-table={choices}"
         raise urgent(seen, hint)
     return (related or tables)[0]
 

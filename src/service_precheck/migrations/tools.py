@@ -137,6 +137,20 @@ OLD_DRIZZLE = DRIZZLE._replace(
     files=r"meta/_journal\.json",
     example_file="meta/_journal.json",
 )
+SEQUELIZE = MigrationTool(
+    name="Sequelize",
+    table="SequelizeMeta",
+    follows_search_path=True,
+    values=("name",),
+    history=histories.NamedHistory,
+    ids=_NAME,
+    example_id="20260131120000-add-notes",
+    files=_SCRIPT,
+    marker=_EXPORTS_UP,
+    example_file="20260131120000-add-notes.js",
+)
+# Umzug names its table like any other model, so Sequelize's option `underscored` changes the name.
+UNDERSCORED_SEQUELIZE = SEQUELIZE._replace(table="sequelize_meta")
 
 # If one table fits several tools, it belongs to the first.
 TOOLS = (
@@ -225,18 +239,6 @@ TOOLS = (
         example_file="1769860800000_add_notes.js",
     ),
     MigrationTool(
-        name="Sequelize",
-        table="SequelizeMeta",
-        follows_search_path=True,
-        values=("name",),
-        history=histories.NamedHistory,
-        ids=_NAME,
-        example_id="20260131120000-add-notes",
-        files=_SCRIPT,
-        marker=_EXPORTS_UP,
-        example_file="20260131120000-add-notes.js",
-    ),
-    MigrationTool(
         name="goose",
         table="goose_db_version",
         follows_search_path=True,
@@ -284,5 +286,8 @@ TOOLS = (
         files=r"(?P<id>[^/_]*_[^/]*)\.php",
         example_file="2026_01_31_120000_add_notes.php",
     ),
+    SEQUELIZE,
+    UNDERSCORED_SEQUELIZE,
 )
-BY_NAME = {tool.name.lower(): tool for tool in TOOLS if tool is not OLD_DRIZZLE}
+_VARIANTS = OLD_DRIZZLE, UNDERSCORED_SEQUELIZE
+BY_NAME = {tool.name.lower(): tool for tool in TOOLS if tool not in _VARIANTS}
