@@ -334,6 +334,35 @@ def test_the_table_decides(tables, expected, tmp_path):
     assert found.ready == expected.endswith("'s")
 
 
+@pytest.mark.parametrize(
+    ("files", "rows", "needs"),
+    [
+        ("1_a.sql 2_b.sql", "1_a.sql 2_b.sql", ""),
+        ("1_a.sql 2_b.sql", "1_a.sql", "2_b.sql"),
+        ("1_a.sql", "other.js", "1_a.sql"),
+        ("1_a.up.sql 1_a.down.sql 2_b.sql", "1_a 2_b", ""),
+        ("1_a.sql 2_b.js 3_c.sql", "1_a.sql 2_b.js", "3_c.sql"),
+        ("1_a.js 1_a-up.sql 2_seed.sql", "1_a.js", ""),
+        ("1_a.js 1_a.sql 2_b.js", "1_a.js", "2_b"),
+    ],
+)
+def test_sql_files_of_umzug(files: str, rows: str, needs: str, tmp_path: Path) -> None:
+    """They need their rows, unless the application runs only the scripts beside them."""
+    write(tmp_path, *files.split())
+    values = ", ".join(f"('{name}')" for name in rows.split())
+    found = verdict(f"#migration-dir={tmp_path}", {SEQUELIZE: values})
+    assert found.ready == (not needs)
+    assert found.seen.partition(" needs ")[2] == needs
+
+
+def test_sql_files_beside_scripts(tmp_path: Path) -> None:
+    """They do not make Sequelize's table count, but `#migration=` can require one of them."""
+    write(tmp_path, "1_a.js", "2_b.sql")
+    options = f"#migration-dir={tmp_path}"
+    assert verdict(options, {KNEX: "(1, '1_a.js', 1)", SEQUELIZE: "('other.js')"}).ready
+    assert not verdict(f"{options}#migration=2_b.sql", {SEQUELIZE: "('1_a.js')"}).ready
+
+
 def test_files_that_never_run(tmp_path, monkeypatch):
     """After some minutes without progress, the hint points to the Job, and then to the option."""
     write(tmp_path, "1_a.js", "2_b.js", "3_c.js", "4_d.js")

@@ -35,6 +35,7 @@ from tests.migrations.folders import DATABASE, TRUSTING, example_text, heads, id
         ("Rails", "001_a.rb old/2_b.active_storage.rb helper.rb", "001 2"),
         ("Knex", "1_a.js 1_a.js.map 1_a.d.ts 2_b.cjs 2_b.test.js utils/3_c.js index.js", "1_a 2_b"),
         ("Kysely", "1_a.ts 1_a.js 2_b.mjs 2_b.d.mts 3_c.spec.ts README.md", "1_a 2_b"),
+        ("Sequelize", "1_a.js 2_b.up.sql 2_b.down.sql down/3_c.sql schema.sql", "1_a 2_b.up.sql"),
         ("goose", "1_a.sql 2_b.go 2_b_test.go 3_c_test.go embed.go", "1 2"),
         ("dbmate", "001_a.sql 2.sql schema.sql", "001 2"),
         ("sqlx", "1_a.sql 2_b.up.sql 2_b.down.sql 3_c.down.sql", "1 2"),

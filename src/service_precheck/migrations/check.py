@@ -4,6 +4,8 @@ Later migrations do not matter, even if they are running or have failed. So an o
 can start during an upgrade, and after a rollback.
 """
 
+from collections.abc import Sequence
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
@@ -50,9 +52,11 @@ def _needs(target: Target) -> NeededMigrations:
     return read_needs(target)
 
 
-def _history(table: Recorded) -> History:
+def _history(table: Recorded) -> tuple[History, Sequence[Migration]]:
+    """Return the history in a table, and the migrations that it must contain."""
     assert table.candidate.tool.history
-    return table.candidate.tool.history(table.rows)
+    history = table.candidate.tool.history(table.rows)
+    return history, history.required(table.candidate.migrations)
 
 
 def _in_use(tables: list[Recorded], peer: str) -> Recorded:
@@ -76,17 +80,21 @@ def _has_any(table: Recorded) -> bool:
     """Return True if a table has a row for one of the files."""
     if table.candidate.revisions:
         return bool(table.rows)
-    needed = table.candidate.migrations
-    return len(_history(table).missing(needed)) < len(needed)
+    history, needed = _history(table)
+    return len(history.missing(needed)) < len(needed)
 
 
 def _has_all(table: Recorded) -> bool:
-    return not table.candidate.revisions and not _history(table).missing(table.candidate.migrations)
+    if table.candidate.revisions:
+        return False
+    history, needed = _history(table)
+    return not history.missing(needed)
 
 
 def _check_history(subject: str, table: Recorded, target: Target) -> str | Pending:
     """Describe the database if it has all migrations, or return the missing. Raises NotReady."""
-    tool, needed, history = table.candidate.tool, table.candidate.migrations, _history(table)
+    tool = table.candidate.tool
+    history, needed = _history(table)
     pending = history.missing(needed)
     missing = [migration.id for migration in pending]
     if not missing:

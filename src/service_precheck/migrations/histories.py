@@ -46,6 +46,10 @@ class History(ABC):
         """Return True if a migration has succeeded. Its id must be valid for the tool."""
         return migration in self.applied
 
+    def required(self, files: Sequence[Migration]) -> Sequence[Migration]:
+        """Return the migrations, at least one, without those that the tool evidently leaves out."""
+        return files
+
     def missing(self, needed: Sequence[Migration]) -> list[Migration]:
         """Return those of an application's migrations that the tool has yet to complete."""
         return [migration for migration in needed if not self.includes(migration.id)]
@@ -82,6 +86,19 @@ def _without_suffixes(name: str) -> str:
     while len(parts) > 1 and parts[-1] in SCRIPT_SUFFIXES:
         parts.pop()
     return ".".join(parts)
+
+
+class SequelizeHistory(NamedHistory):
+    """Beside scripts, SQL files may be only their data, so they count once one has a row."""
+
+    def required(self, files: Sequence[Migration]) -> Sequence[Migration]:
+        runs_sql = any(name.endswith(".sql") for name in self.applied)
+        return [each for each in files if runs_sql or each.kind is Kind.ONCE] or files
+
+    def includes(self, migration: str) -> bool:
+        # Umzug's resolver may drop the suffix.
+        stem = migration.removesuffix(".sql").removesuffix(".up")
+        return super().includes(migration) or stem in self.applied
 
 
 class NumberedHistory(History):

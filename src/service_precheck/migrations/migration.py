@@ -5,11 +5,14 @@ from typing import NamedTuple
 
 
 class Kind(Enum):
-    """When a migration runs. Only Flyway has other kinds than the first."""
+    """When a migration runs."""
 
     ONCE = auto()
+    # Flyway's baselines, and its repeatable migrations.
     IN_A_NEW_DATABASE = auto()
     AFTER_EACH_CHANGE = auto()
+    # Umzug's SQL files.
+    WITH_A_RESOLVER = auto()
 
 
 class Migration(NamedTuple):

@@ -56,7 +56,9 @@ class MigrationTool(NamedTuple):
 # The + keeps a pattern from trying each shorter number, which is slow in a large folder.
 _NUMBER = f"(?P<id>{NUMBER.pattern}+)"
 # Compilers put declarations beside the scripts, and some projects their tests.
-_SCRIPT = rf"(?P<id>[^/]+)(?<!\.d)(?<!\.test)(?<!\.spec)\.(?:{'|'.join(SCRIPT_SUFFIXES)})"
+_STEM = r"[^/]+(?<!\.d)(?<!\.test)(?<!\.spec)"
+_SUFFIX = f"(?:{'|'.join(SCRIPT_SUFFIXES)})"
+_SCRIPT = rf"(?P<id>{_STEM})\.{_SUFFIX}"
 _EXPORTS_UP = (
     r"\bexports\.up\b|\bexport (?:async |function |const |let |var )+up\b"
     r"|\A(?s:(?>.*?\b(?:module\.exports ?=|export(?: default)?) ?\{).*\bup ?[(:,}])"
@@ -142,17 +144,18 @@ SEQUELIZE = MigrationTool(
     table="SequelizeMeta",
     follows_search_path=True,
     values=("name",),
-    history=histories.NamedHistory,
+    history=histories.SequelizeHistory,
     ids=_NAME,
     example_id="20260131120000-add-notes",
-    files=_SCRIPT,
+    # The id of an SQL file keeps its suffix.
+    files=rf"(?P<id>{_STEM}(?=\.{_SUFFIX}\Z)|[0-9][^/]*(?<![._-]down)\.sql\Z)(?:\.{_SUFFIX})?",
     marker=_EXPORTS_UP,
     example_file="20260131120000-add-notes.js",
 )
 # Umzug names its table like any other model, so Sequelize's option `underscored` changes the name.
 UNDERSCORED_SEQUELIZE = SEQUELIZE._replace(table="sequelize_meta")
 
-# If one table fits several tools, it belongs to the first.
+# If one table fits several tools, it belongs to the first. Sequelize is the least specific.
 TOOLS = (
     FLYWAY,
     MigrationTool(

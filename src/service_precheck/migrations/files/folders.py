@@ -8,7 +8,7 @@ from typing import NamedTuple
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.core.project import documentation
 from service_precheck.core.text import counted, listed
-from service_precheck.migrations.migration import Migration
+from service_precheck.migrations.migration import Kind, Migration
 from service_precheck.migrations.revision_graph import Revision
 from service_precheck.migrations.tools import (
     ALEMBIC,
@@ -130,25 +130,27 @@ def _read_as(tool: MigrationTool, folders: list[Folder]) -> MigrationFiles:
         nested = tuple(revision.folder for revision in revisions if revision.is_nested)
         return MigrationFiles((), revisions, paths, nested)
     if reader := _READERS.get(tool):
-        return MigrationFiles(tuple(each for folder in folders for each in reader(folder)))
-    ids = sorted((name for folder in folders for name in _ids(tool, folder)), key=_by_number)
-    if not ids:
+        found = [each for folder in folders for each in reader(folder)]
+    else:
+        found = sorted(chain(*(_by_name(tool, folder) for folder in folders)), key=_by_number)
+    if not found:
         return MigrationFiles()
     skipped = tuple(path for folder in folders for path in _skipped_subfolders(tool, folder))
-    return MigrationFiles(tuple(map(Migration, ids)), (), paths, skipped)
+    return MigrationFiles(tuple(found), (), paths, skipped)
 
 
-def _ids(tool: MigrationTool, folder: Folder) -> Iterator[str]:
+def _by_name(tool: MigrationTool, folder: Folder) -> Iterator[Migration]:
     for found in filter(None, map(re.compile(tool.files).fullmatch, folder.files)):
         is_certain = not tool.marker or found["id"][0].isdigit()
         if is_certain or re.search(tool.marker, folder.read(found[0])):
-            yield found["id"]
+            kind = Kind.WITH_A_RESOLVER if found["id"].endswith(".sql") else Kind.ONCE
+            yield Migration(found["id"], kind)
 
 
-def _by_number(name: str) -> tuple[int, str]:
+def _by_number(migration: Migration) -> tuple[int, str]:
     """Return a key that sorts 9 before 10."""
-    digits = name.removesuffix(name.lstrip("0123456789"))
-    return len(digits.lstrip("0")), name.lstrip("0")
+    name = migration.id.lstrip("0")
+    return len(name) - len(name.lstrip("0123456789")), name
 
 
 def _skipped_subfolders(tool: MigrationTool, folder: Folder) -> Iterator[str]:
