@@ -39,6 +39,7 @@ SQLX = "_sqlx_migrations (version, success, execution_time)"
 KNEX = "knex_migrations (id, name, batch)"
 SEQUELIZE = "SequelizeMeta (name)"
 UNDERSCORED = "sequelize_meta (name)"
+DB_MIGRATE = "migrations (id, name, run_on)"
 TOOL_OF = {
     GOOSE: "goose",
     SQLX: "sqlx",
@@ -361,6 +362,17 @@ def test_sql_files_beside_scripts(tmp_path: Path) -> None:
     options = f"#migration-dir={tmp_path}"
     assert verdict(options, {KNEX: "(1, '1_a.js', 1)", SEQUELIZE: "('other.js')"}).ready
     assert not verdict(f"{options}#migration=2_b.sql", {SEQUELIZE: "('1_a.js')"}).ready
+
+
+@pytest.mark.parametrize("scope", ["", "shop"])
+def test_the_table_of_db_migrate(scope: str, tmp_path: Path) -> None:
+    """With the option from the hint, the gate opens exactly when each script has its row."""
+    write(tmp_path, "1-a.js", "2-b.js", "sqls/1-a-up.sql")
+    first = f"(1, '{scope}/1-a', 0)"
+    options = f"#migration-dir={tmp_path}"
+    options += verdict(options, {DB_MIGRATE: first}).urgent_hint.rpartition(" ")[2]
+    assert verdict(options, {DB_MIGRATE: first}).seen.endswith("is at 1-a, needs 2-b")
+    assert verdict(options, {DB_MIGRATE: f"{first}, (2, '{scope}/2-b', 0)"}).ready
 
 
 def test_files_that_never_run(tmp_path, monkeypatch):

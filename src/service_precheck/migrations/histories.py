@@ -91,6 +91,10 @@ def _without_suffixes(name: str) -> str:
 class SequelizeHistory(NamedHistory):
     """Beside scripts, SQL files may be only their data, so they count once one has a row."""
 
+    def add(self, row: list[str]) -> None:
+        # db-migrate's files and table fit, too. Its names start with a scope and a slash.
+        super().add([row[0].rpartition("/")[2]])
+
     def required(self, files: Sequence[Migration]) -> Sequence[Migration]:
         runs_sql = any(name.endswith(".sql") for name in self.applied)
         return [each for each in files if runs_sql or each.kind is Kind.ONCE] or files
