@@ -375,6 +375,16 @@ def test_the_table_of_db_migrate(scope: str, tmp_path: Path) -> None:
     assert verdict(options, {DB_MIGRATE: f"{first}, (2, '{scope}/2-b', 0)"}).ready
 
 
+def test_the_table_of_an_unknown_tool(tmp_path: Path) -> None:
+    """No hint proposes it. If the user names it, the log shows at once what to write instead."""
+    write(tmp_path, "1_a.js")
+    tables = {"migrations (id, name, hash)": "(1, 'a', '')"}
+    options = f"#migration-dir={tmp_path}"
+    assert "main.migrations" not in verdict(options, tables).hint
+    found = verdict(f"{options}#migration-table=migrations", tables)
+    assert found.urgent_hint.endswith("#column=TABLE.COLUMN")
+
+
 def test_files_that_never_run(tmp_path, monkeypatch):
     """After some minutes without progress, the hint points to the Job, and then to the option."""
     write(tmp_path, "1_a.js", "2_b.js", "3_c.js", "4_d.js")

@@ -18,7 +18,7 @@ from service_precheck.targets.target import Target
 from .candidates import NeededMigrations
 from .histories import History, Progress
 from .migration import Migration
-from .options import read_needs
+from .options import MIGRATION_TABLE, read_needs
 from .pending import Pending, Stall, behind, first_of, ignoring, urgent
 from .revisions import check_revisions
 from .tables import USE_A_COLUMN, Recorded, SqlSession, read_tables
@@ -124,6 +124,8 @@ def _check_history(subject: str, table: Recorded, target: Target) -> str | Pendi
     if not of_files:
         return Pending(seen)
     if len(pending) == len(needed):
+        if target[MIGRATION_TABLE] and table.rows:
+            raise urgent(seen, f"no row fits a file; if another tool migrates, {USE_A_COLUMN}")
         return Pending(seen, f"the table is not {tool.name}'s, so {USE_A_COLUMN}")
     return Pending(seen, f"these never run: add {ignoring(_patterns(of_files, history))}")
 

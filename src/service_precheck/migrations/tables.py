@@ -170,8 +170,12 @@ def _likeliest(tools: list[MigrationTool], names: set[str], tables: list[_Table]
     """Return a table with a tool's columns, but in another schema or with another name."""
     others = [tool for tool in TOOLS if tool.table.lower() not in names]
     unowned = [table for table in tables if not any(_is_of(tool, table) for tool in others)]
-    fitting = [table for tool in tools for table in unowned if tool.fits(table.columns)]
+    fitting = [table for tool in tools for table in unowned if _resembles(tool, table)]
     return max(fitting, key=lambda table: table.name.lower() in names, default=None)
+
+
+def _resembles(tool: MigrationTool, table: _Table) -> bool:
+    return tool.fits(table.columns) and table.columns <= (tool.usual_columns or table.columns)
 
 
 def _is_of(tool: MigrationTool, table: _Table) -> bool:

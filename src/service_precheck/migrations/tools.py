@@ -18,6 +18,7 @@ class MigrationTool(NamedTuple):
     schema: the default schema of its table in PostgreSQL, if it has one of its own.
     other_columns: further columns that tell its table from that of another tool.
     foreign_columns: a table with one of these columns belongs to another tool.
+    usual_columns: if it is set, a hint never proposes a table that has further columns.
     lock_row: SQL for one more row, from a `{lock}` table that has the table's name plus "lock".
     history: interprets the rows. It is None if the tool keeps no history.
     ids: the pattern of a migration's id.
@@ -35,6 +36,7 @@ class MigrationTool(NamedTuple):
     schema: str = ""
     other_columns: tuple[str, ...] = ()
     foreign_columns: tuple[str, ...] = ()
+    usual_columns: frozenset[str] = frozenset()
     lock_row: str = ""
     ids: str = ".+"
     example_id: str = ""
@@ -144,6 +146,10 @@ SEQUELIZE = MigrationTool(
     table="SequelizeMeta",
     follows_search_path=True,
     values=("name",),
+    # With `run_on`, the table is db-migrate's, whose rows also name the files.
+    usual_columns=frozenset(
+        ("name", "id", "createdat", "updatedat", "created_at", "updated_at", "run_on")
+    ),
     history=histories.SequelizeHistory,
     ids=_NAME,
     example_id="20260131120000-add-notes",
