@@ -20,7 +20,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.migrations import pending
 from service_precheck.migrations.check import check_migrations
 from service_precheck.migrations.migration import Migration
-from service_precheck.migrations.pending import STALLED_SECONDS
+from service_precheck.migrations.pending import CONDITIONAL_SECONDS, STALLED_SECONDS
 from service_precheck.migrations.tools import TOOLS
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.sql import Row
@@ -40,6 +40,7 @@ KNEX = "knex_migrations (id, name, batch)"
 SEQUELIZE = "SequelizeMeta (name)"
 UNDERSCORED = "sequelize_meta (name)"
 DB_MIGRATE = "migrations (id, name, run_on)"
+LARAVEL = "migrations (id, migration, batch)"
 TOOL_OF = {
     GOOSE: "goose",
     SQLX: "sqlx",
@@ -50,6 +51,8 @@ TOOL_OF = {
     GOLANG: "golang-migrate",
     DJANGO: "django",
 }
+
+CONDITION = "public function shouldRun(): bool\n{\n    return Feature::active(Notes::class);\n}"
 
 
 class SqliteSession:
@@ -209,6 +212,47 @@ def test_the_times_in_drizzles_journal(journal: str, rows: str, needs: str, tmp_
     )
     assert found.ready == (not needs)
     assert found.seen.partition(" needs ")[2] == needs
+
+
+@pytest.mark.parametrize(
+    ("method", "rows", "at_once", "after_a_minute"),
+    [
+        ("function shouldRun(): bool {\n  // Not yet.\n  return FALSE;\n}", "1_a", True, True),
+        ("function shouldRun() { return false; }", "0_old", False, False),
+        ("function shouldRun() { return true; }", "1_a 3_c", False, False),
+        ("// function shouldRun() { return false; }", "1_a 3_c", False, False),
+        ("function shouldRun() { return false || on(); }", "1_a", False, True),
+        (CONDITION, "1_a", False, True),
+        (CONDITION, "1_a 2_b", True, True),
+        (CONDITION, "1_a 3_c", True, True),
+        (CONDITION, "0_old", False, False),
+        (CONDITION, "3_c", False, False),
+    ],
+)
+def test_should_run_in_laravel(method, rows, at_once, after_a_minute, tmp_path, monkeypatch):
+    """A migration that Laravel may skip holds the gate for a minute at most. Others still count."""
+    write(tmp_path, "1_a.php")
+    write(tmp_path, "2_b.php", text=method)
+    tables = {LARAVEL: ", ".join(f"(1, '{name}', 1)" for name in rows.split())}
+    attempt = Attempt(0, Shared())
+
+    def is_ready_at(seconds):
+        monkeypatch.setattr(clock, "monotonic", lambda: seconds)
+        return verdict(f"#migration-dir={tmp_path}", tables, attempt).ready
+
+    assert is_ready_at(0) == at_once
+    assert is_ready_at(CONDITIONAL_SECONDS - 1) == at_once
+    assert is_ready_at(CONDITIONAL_SECONDS) == after_a_minute
+
+
+def test_a_conditional_migration_by_its_id(tmp_path, monkeypatch):
+    """The log names a migration that the gate goes on without. `#migration=` insists on it."""
+    write(tmp_path, "1_a.php")
+    write(tmp_path, "2_b.php", text=CONDITION)
+    monkeypatch.setattr(pending, "CONDITIONAL_SECONDS", 0)
+    options, tables = f"#migration-dir={tmp_path}", {LARAVEL: "(1, '1_a', 1)"}
+    assert "lacks only 2_b" in verdict(options, tables).seen
+    assert not verdict(f"{options}#migration=2_b", tables).ready
 
 
 def test_several_tables() -> None:

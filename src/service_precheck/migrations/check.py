@@ -17,7 +17,7 @@ from service_precheck.targets.target import Target
 
 from .candidates import NeededMigrations
 from .histories import History, Progress
-from .migration import Migration
+from .migration import Kind, Migration
 from .options import MIGRATION_TABLE, read_needs
 from .pending import Pending, Stall, behind, first_of, ignoring, urgent
 from .revisions import check_revisions
@@ -42,7 +42,9 @@ def check_migrations(target: Target, session: SqlSession, attempt: Attempt) -> s
         result = _check_history(subject, table, target)
     if isinstance(result, str):
         return result
-    raise NotReady(attempt.state(Stall).verdict(result))
+    if (verdict := attempt.state(Stall).verdict(result)).ready:
+        return verdict.seen
+    raise NotReady(verdict)
 
 
 def _needs(target: Target) -> NeededMigrations:
@@ -120,6 +122,9 @@ def _check_history(subject: str, table: Recorded, target: Target) -> str | Pendi
         raise urgent(seen, hint)
     if app := printable(history.skipped_app(missing[0]), 100):
         seen = f"{subject} has applied nothing for the app {app}, needs {first_of(missing)}"
+    if all(each.kind is Kind.ON_A_CONDITION for each in pending):
+        skipped = f"lacks only {first_of(missing)}, which shouldRun() may have skipped"
+        return Pending(f"{seen}, for at most a minute because of shouldRun()", if_skipped=skipped)
     of_files = [each for each in pending if each.id not in target[MIGRATION]]
     if not of_files:
         return Pending(seen)

@@ -105,6 +105,14 @@ class SequelizeHistory(NamedHistory):
         return super().includes(migration) or stem in self.applied
 
 
+class LaravelHistory(NamedHistory):
+    """Laravel goes by name, so a later row shows that it has passed a conditional migration."""
+
+    def required(self, files: Sequence[Migration]) -> Sequence[Migration]:
+        last = max(self.applied, default="")
+        return [each for each in files if each.kind is Kind.ONCE or each.id >= last] or files
+
+
 class NumberedHistory(History):
     """Like NamedHistory, but a row has only the number at the start of the file's name."""
 

@@ -13,6 +13,8 @@ class Kind(Enum):
     AFTER_EACH_CHANGE = auto()
     # Umzug's SQL files.
     WITH_A_RESOLVER = auto()
+    # Laravel asks the migration's `shouldRun()`, and adds no row if that returns false.
+    ON_A_CONDITION = auto()
 
 
 class Migration(NamedTuple):

@@ -7,7 +7,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import duration
-from service_precheck.core.verdict import Verdict
+from service_precheck.core.verdict import Verdict, ready
 from service_precheck.system import clock
 from service_precheck.targets.spelling import quoted
 
@@ -15,15 +15,21 @@ from .advice import WHO_MIGRATES
 
 # After this many seconds without progress, the hint doubts that the files will ever run.
 STALLED_SECONDS = 180.0
+# After this many, the gate assumes that the tool has skipped the conditional migrations.
+CONDITIONAL_SECONDS = 60.0
 # A verdict cuts a longer hint.
 _MAX_PATTERNS_LENGTH = 340
 
 
 class Pending(NamedTuple):
-    """What the database lacks. `late_advice` is for a Job that has succeeded nevertheless."""
+    """What the database lacks. `late_advice` is for a Job that has succeeded nevertheless.
+
+    if_skipped: the description of a database that lacks only conditional migrations, or "".
+    """
 
     seen: str
     late_advice: str = "check that it migrates this database, with the same files"
+    if_skipped: str = ""
 
 
 class Stall:
@@ -37,7 +43,10 @@ class Stall:
         """Return the verdict. A file that never runs looks the same as one that has yet to."""
         if pending != self._pending:
             self._pending, self._since = pending, clock.monotonic()
-        if clock.monotonic() - self._since < STALLED_SECONDS:
+        waited = clock.monotonic() - self._since
+        if pending.if_skipped and waited >= CONDITIONAL_SECONDS:
+            return ready(pending.if_skipped)
+        if waited < STALLED_SECONDS:
             return Verdict(Cause.MIGRATION_PENDING, pending.seen, WHO_MIGRATES)
         hint = (
             f"no progress for {duration(STALLED_SECONDS)}, so read the log of the Job that "

@@ -141,6 +141,18 @@ OLD_DRIZZLE = DRIZZLE._replace(
     files=r"meta/_journal\.json",
     example_file="meta/_journal.json",
 )
+LARAVEL = MigrationTool(
+    name="Laravel",
+    table="migrations",
+    follows_search_path=True,
+    values=("id", "migration"),
+    other_columns=("batch",),
+    history=histories.LaravelHistory,
+    ids=_NAME,
+    example_id="2026_01_31_120000_add_notes",
+    files=r"(?P<id>[^/_]*_[^/]*)\.php",
+    example_file="2026_01_31_120000_add_notes.php",
+)
 SEQUELIZE = MigrationTool(
     name="Sequelize",
     table="SequelizeMeta",
@@ -283,18 +295,7 @@ TOOLS = (
         example_file="20260131120000_add_notes.up.sql",
         repair="undo its changes, delete its row from _sqlx_migrations, and migrate again",
     ),
-    MigrationTool(
-        name="Laravel",
-        table="migrations",
-        follows_search_path=True,
-        values=("id", "migration"),
-        other_columns=("batch",),
-        history=histories.NamedHistory,
-        ids=_NAME,
-        example_id="2026_01_31_120000_add_notes",
-        files=r"(?P<id>[^/_]*_[^/]*)\.php",
-        example_file="2026_01_31_120000_add_notes.php",
-    ),
+    LARAVEL,
     SEQUELIZE,
     UNDERSCORED_SEQUELIZE,
 )

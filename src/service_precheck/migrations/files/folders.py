@@ -14,12 +14,13 @@ from service_precheck.migrations.tools import (
     ALEMBIC,
     DJANGO,
     FLYWAY,
+    LARAVEL,
     OLD_DRIZZLE,
     TYPEORM,
     MigrationTool,
 )
 
-from . import alembic, django, drizzle, flyway, typeorm
+from . import alembic, django, drizzle, flyway, laravel, typeorm
 from .listing import MOUNT, Folder, Ignored, list_folder, matching_folders
 
 # A note names at most this many subfolders.
@@ -29,6 +30,7 @@ _EACH_APP = re.compile(r"(?<![^/])\*/migrations/?\Z")
 # The names of the files are not enough for these tools.
 _READERS: dict[MigrationTool, Callable[[Folder], list[Migration]]] = {
     FLYWAY: flyway.read_migrations,
+    LARAVEL: laravel.read_migrations,
     TYPEORM: typeorm.read_migrations,
     OLD_DRIZZLE: drizzle.read_migrations,
 }

@@ -21,6 +21,8 @@ MAX_ENTRIES = 100_000
 MAX_DEPTH = 100
 MAX_FILE_BYTES = 1 << 25
 MOUNT = "mount or copy the application's migrations there, before the gate starts"
+# A comment at the start of a line, in JavaScript or PHP.
+COMMENT = re.compile(r"^[ \t]*(?://.*|/\*(?s:.*?)(?:\*/|\Z))", re.MULTILINE)
 # The packages in these folders belong to others, and the application may never run their files.
 _INSTALLED = ("node_modules", "site-packages", "dist-packages")
 # `pip install --target` accepts any folder, but leaves the packages' metadata there.

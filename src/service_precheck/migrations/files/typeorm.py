@@ -9,7 +9,7 @@ import re
 from service_precheck.migrations.migration import Migration
 from service_precheck.migrations.tools import TYPEORM
 
-from .listing import Folder
+from .listing import COMMENT, Folder
 
 _TIMESTAMP = re.compile("[0-9]{13}")
 _PROPERTY = re.compile(
@@ -25,7 +25,6 @@ _PROPERTY = re.compile(
 # each class with a name, so a variable at the end of a part only repeats that name.
 _CLASS = re.compile(r"\b(?:class|function|var) (\w{1,255}[0-9]{13})\b(?! = \Z)")
 _BEFORE_A_CLASS = re.compile(r"(?=\bclass \w{1,255}[0-9]{13}\b)")
-_COMMENT = re.compile(r"^[ \t]*(?://.*|/\*(?s:.*?)(?:\*/|\Z))", re.MULTILINE)
 
 
 def read_migrations(folder: Folder) -> list[Migration]:
@@ -35,7 +34,7 @@ def read_migrations(folder: Folder) -> list[Migration]:
         source = folder.read(file)
         if not _TIMESTAMP.search(source):
             continue
-        for code in _BEFORE_A_CLASS.split(_COMMENT.sub("", source)):
+        for code in _BEFORE_A_CLASS.split(COMMENT.sub("", source)):
             for name in _PROPERTY.findall(code) or _CLASS.findall(code):
                 subfolders[name] = file.rpartition("/")[0]
     names = sorted(subfolders, key=lambda name: name[-13:])
