@@ -102,6 +102,8 @@ def _not_empty(found: dict[MigrationTool, MigrationFiles]) -> dict[MigrationTool
 def _read_pattern(
     pattern: str, tools: Sequence[MigrationTool], ignored: Ignored
 ) -> dict[MigrationTool, MigrationFiles]:
+    if LARAVEL in tools and (pruned := laravel.read_pruned(pattern, ignored)):
+        return {LARAVEL: MigrationFiles(tuple(pruned))}
     folders = _list(pattern, ignored)
     if not any(folder.files for folder in folders) and not ignored.is_used:
         raise invalid(f"the folder {pattern} is empty", MOUNT)
