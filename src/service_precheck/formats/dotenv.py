@@ -67,9 +67,6 @@ def _assignments(text: str) -> Iterator[_Assignment]:
             raise InvalidText("this is not a line of a dotenv file", line, advice)
         if name and value is not None:
             written = source.partition("=")[2]
-            if re.match(r"[ \t]+#", written):
-                # Only the newest versions of the library see the comment in `NAME= # comment`.
-                value = ""
             is_literal = "$" not in value or written.lstrip().startswith("'")
             yield _Assignment(name, value, line, is_literal)
 
