@@ -192,6 +192,8 @@ UNUSABLE = [
     ("a.ini", "B=hunter2".encode("utf-32"), "save the file as UTF-8", 1),
     ("a.yaml", "a: " + "[" * 500, "more than 200 levels", 1),
     ("a.json", "[" * 5000, "nested too deeply", 0),
+    ("list.json", "[" * 5000 + "]" * 5000, "nested too deeply", 0),
+    ("object.json", '{"a":' * 5000 + "0" + "}" * 5000, "nested too deeply", 0),
     ("a.toml", "a = " + "[" * 5000, "nested too deeply", 0),
     ("a.toml", "a." * 200 + "a = 1", "more than 100 parts", 0),
     ("a.toml", "a = 0x" + "f" * 5000, "too many digits", 0),

@@ -1,6 +1,8 @@
 """Tests for the gate's JSON parser. We compare its results with those of the standard library."""
 
 import json as stdlib
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from hypothesis import given
@@ -42,30 +44,18 @@ def test_any_bytes(raw: bytes) -> None:
         assert repr(json.parse(raw)) == repr(expected)
 
 
-@pytest.mark.parametrize("levels", [1, json.MAX_DEPTH, json.MAX_DEPTH + 1, 10_000])
-@pytest.mark.parametrize(
-    ("start", "end"),
-    [("[", "]"), ('{"a":', "}"), (r'["]\"]",{"\\":', "}]")],
-    ids=["[", "{", "both"],
-)
-def test_deeply_nested_json(levels: int, start: str, end: str) -> None:
-    """Deeply nested JSON raises ValueError instead of exhausting the small stack of a thread.
-
-    Brackets in strings do not count.
-    """
-    count = levels // len(end)
-    raw = f"{start * count}0{end * count}".encode()
-    if count * len(end) > json.MAX_DEPTH:
-        with pytest.raises(ValueError, match="nested too deeply"):
-            json.parse(raw)
-    else:
-        assert json.parse(raw) == stdlib.loads(raw)
-
-
-def test_brackets_in_strings_are_not_levels() -> None:
-    """A long list of texts with brackets in them is not nested."""
-    value = ['["', "\\", '\\"{'] * json.MAX_DEPTH
-    assert json.parse(stdlib.dumps(value).encode()) == value
+@pytest.mark.parametrize("stack_size", [0, 256 << 10])
+@pytest.mark.parametrize(("start", "end"), [("[", "]"), ('{"a":', "}")])
+@pytest.mark.parametrize(("levels", "value"), [(1_000_000, "0"), (2000, r'"\ud800"')])
+def test_deeply_nested_json(levels: int, value: str, start: str, end: str, stack_size: int) -> None:
+    """Deeply nested JSON raises ValueError, even in a thread with a small stack."""
+    raw = f"{start * levels}{value}{end * levels}".encode()
+    before = threading.stack_size(stack_size)
+    try:
+        with ThreadPoolExecutor() as pool, pytest.raises(ValueError, match="nested too deeply"):
+            pool.submit(json.parse, raw).result()
+    finally:
+        threading.stack_size(before)
 
 
 def test_incomplete_characters() -> None:

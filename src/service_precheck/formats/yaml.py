@@ -10,9 +10,10 @@ from collections.abc import Callable, Iterator
 
 import yaml
 
-from .json import MAX_DEPTH
 from .text import InvalidText
 
+# The most levels of lists and mappings.
+MAX_DEPTH = 200
 # Aliases may make a text this many times as long. A short text may grow to FREE_LENGTH characters.
 MAX_GROWTH, FREE_LENGTH = 20, 1_000_000
 # libyaml is about ten times as fast, but not every PyYAML has it.
