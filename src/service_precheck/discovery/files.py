@@ -11,7 +11,7 @@ import os
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from itertools import islice
+from itertools import islice, starmap
 
 from service_precheck.core.file_settings import FileSettings
 from service_precheck.formats.text import InvalidText, reject_nul
@@ -130,7 +130,7 @@ def _documents(
         case "ini":
             from service_precheck.formats import ini
 
-            return [{_joined(section, name): value for section, name, value in ini.read(text)}]
+            return [dict(starmap(_ini_setting, ini.read(text)))]
     from service_precheck.formats import dotenv
 
     try:
@@ -139,6 +139,13 @@ def _documents(
         if not _format_by_name(path):
             error.correction += f"; {_SUFFIX_ADVICE}"
         raise
+
+
+def _ini_setting(section: str, name: str, value: str | None) -> tuple[str, str]:
+    # In MySQL's files, a name such as `ssl` alone turns that option on.
+    if value is None and "ssl" in name:
+        value = "true"
+    return _joined(section, name), value or ""
 
 
 def _read_word(word: str) -> str | None:

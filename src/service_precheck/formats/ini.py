@@ -18,10 +18,10 @@ class _Parser(configparser.RawConfigParser):
         return optionstr
 
 
-def read(text: str) -> Iterator[tuple[str, str, str]]:
+def read(text: str) -> Iterator[tuple[str, str, str | None]]:
     """Yield the section, which may be "", the name and the value of each setting.
 
-    Raises InvalidText.
+    A name alone has the value None. Raises InvalidText.
     """
     parser = _Parser(allow_no_value=True, strict=False, default_section=_TOP * 2)
     # configparser would add an indented setting to the value above it.
@@ -39,14 +39,11 @@ def read(text: str) -> Iterator[tuple[str, str, str]]:
                 raise InvalidText(
                     "an INI file has no blocks in braces", 0, "name the servers as targets"
                 )
-            yield section.strip(_TOP), name, _value(name, written)
+            yield section.strip(_TOP), name, written and _value(written)
 
 
-def _value(name: str, written: str | None) -> str:
+def _value(written: str) -> str:
     """Return a value without its quotes or its comment. configparser knows no quotes."""
-    if written is None:
-        # In MySQL's files, a name such as `ssl` alone turns that option on.
-        return "true" if "ssl" in name else ""
     if quoted := _QUOTED.fullmatch(written):
         return quoted["value"]
     value = re.split(r"(?:^|\s);|\s#", written, maxsplit=1)[0].rstrip()
