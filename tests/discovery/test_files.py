@@ -79,6 +79,7 @@ START = {
         (".env", "'tu #lip7' # old", "tu #lip7"),
         (".env", "tu$lip7", "tu$lip7"),
         (".env", "'tu$A'", "tu$A"),
+        (".env", r"'tu\\lip7'", r"tu\\lip7"),
         (".env", "tu${A}", "tu1"),
         ("a.ini", "tulip7    ; from the vault", "tulip7"),
         ("a.ini", "tulip7 # ask ops@example.com", "tulip7"),

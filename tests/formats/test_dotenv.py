@@ -39,3 +39,18 @@ def test_a_missing_name(written):
     found = dotenv.read(f"VALUE={written}\nCOPY=${{VALUE}}", {}, {})
     assert found == {"VALUE": written, "COPY": written}
     assert all(isinstance(value, Incomplete) for value in found.values())
+
+
+@pytest.mark.parametrize(
+    ("written", "value"),
+    [
+        (r"'a\\b\c\n'", r"a\\b\c\n"),
+        (r" 'a\\' # it's old", r"a\\"),
+        (r"'it\'s'", "it's"),
+        ("'a\\\r\nb'", "a\\\nb"),
+        (r'"a\\b"', r"a\b"),
+    ],
+)
+def test_backslashes(written, value):
+    """In single quotes, a backslash escapes only a quote, as in Compose."""
+    assert dotenv.read(f"A={written}\nB='b'", {}, {}) == {"A": value, "B": "b"}

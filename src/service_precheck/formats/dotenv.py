@@ -27,6 +27,7 @@ from .text import InvalidText, reject_nul
 # References to references can make a small file fill the memory.
 MAX_INSERTED_LENGTH = 1 << 20
 _NAME = re.compile(r"[\w.:-]+")
+_SINGLE_QUOTED = re.compile(r"\s*'((?:\\.|[^'\\])*)'", re.DOTALL)
 _REFERENCE = re.compile(
     r"\\\$"
     r"|\$(?P<bare>[A-Za-z]\w*)"
@@ -66,8 +67,10 @@ def _assignments(text: str) -> Iterator[_Assignment]:
             advice = "write NAME=VALUE, NAME='VALUE' or # COMMENT"
             raise InvalidText("this is not a line of a dotenv file", line, advice)
         if name and value is not None:
-            written = source.partition("=")[2]
-            is_literal = "$" not in value or written.lstrip().startswith("'")
+            if quoted := _SINGLE_QUOTED.match(source.partition("=")[2]):
+                # The library turns two backslashes into one. Node and Compose keep both.
+                value = quoted[1].replace("\\'", "'")
+            is_literal = "$" not in value or quoted is not None
             yield _Assignment(name, value, line, is_literal)
 
 
