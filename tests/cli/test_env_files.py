@@ -98,8 +98,9 @@ def test_a_missing_name_in_a_written_target(option, target):
         (b'A=1\nB="hunter2', "(--env-file, line 2: '.env')"),
         (b"B=hunter2\0", "NUL character"),
         (b"#" * 300_000, "larger than 256 KiB"),
+        (b"".join(b"A%d=\n" % number for number in range(20_001)), "more than 20,000 values"),
     ],
-    ids=["missing", "invalid", "binary", "large"],
+    ids=["missing", "invalid", "binary", "large", "many"],
 )
 @pytest.mark.parametrize("subcommand", ["check", pytest.param("wait", marks=pytest.mark.slow)])
 def test_an_unusable_file(content, problem, subcommand):

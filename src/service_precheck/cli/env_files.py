@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.core.file_settings import DOTENV_FILES, INCOMPLETE, Incomplete
 from service_precheck.core.text import listed
-from service_precheck.formats import dotenv
+from service_precheck.discovery.files import with_env_file
 from service_precheck.formats.text import InvalidText
 from service_precheck.system.environment import command_name
 from service_precheck.targets.input_files import MAX_SETTINGS_BYTES, read_input
@@ -42,7 +42,7 @@ def load(
     for path in paths:
         text = read_input(path, OPTION, MAX_SETTINGS_BYTES, timeout)
         try:
-            loaded |= dotenv.read(text, environment, loaded)
+            loaded = with_env_file(loaded, text, environment)
         except InvalidText as error:
             error.correction += "; for other formats, write auto#file=PATH"
             raise error.in_file(mask(path), OPTION) from None

@@ -60,6 +60,17 @@ def with_file(
     return FileSettings(values, {**earlier.variants, **variants})
 
 
+def with_env_file(
+    earlier: dict[str, str], text: str, environment: Mapping[str, str]
+) -> dict[str, str]:
+    """Return the `earlier` variables with those of a further `--env-file`. Raises InvalidText."""
+    from service_precheck.formats import dotenv
+
+    values = dotenv.read(text, environment, earlier)
+    _check_count(len(values))
+    return earlier | values
+
+
 def with_replacements(files: FileSettings, environment: Mapping[str, str]) -> FileSettings:
     """Return the settings in which `db.host` has the value of `DB_HOST`, if that replaces it."""
     settings = Settings(environment, files)
