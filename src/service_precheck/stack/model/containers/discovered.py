@@ -6,12 +6,11 @@ from contextlib import suppress
 
 from service_precheck.auto.planning.found_targets import discover
 from service_precheck.core.file_settings import NO_FILES
-from service_precheck.discovery.files import with_file
+from service_precheck.discovery.files import with_env_file, with_file
 from service_precheck.discovery.for_variable import server_named
 from service_precheck.discovery.servers.index import is_switched_off
 from service_precheck.discovery.settings.names import Meaning, key_named
 from service_precheck.discovery.settings.values import Settings
-from service_precheck.formats import dotenv
 from service_precheck.formats.text import InvalidText
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.stack import Stack
@@ -43,7 +42,7 @@ def guessed_targets(
     loaded: dict[str, str] = {}
     for path in env_files:
         with suppress(InvalidText):
-            loaded |= dotenv.read(gate.files.get(path, ""), variables, loaded)
+            loaded = with_env_file(loaded, gate.files.get(path, ""), variables)
     variables, files = loaded | variables, NO_FILES
     for path in auto[FILE]:
         with suppress(InvalidText):
