@@ -6,6 +6,7 @@ import re
 import subprocess
 import sys
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -13,6 +14,7 @@ from harness.editors import SAVED
 from harness.ports import free_port
 from harness.process import CLI, Gate, call, run
 from harness.sockets import Server, answer
+from service_precheck.cli import env_files
 
 SHOW = (sys.executable, "-c", "import json, os; print(json.dumps(dict(os.environ)))")
 
@@ -33,6 +35,24 @@ def test_the_command_gets_the_variables():
     expected = {"A": "a", "B": "b", "BOTH": "abreal", "REAL": "real", "EMPTY": ""}
     assert json.loads(done.stdout).items() >= expected.items()
     assert done.stderr == ""
+
+
+def test_an_empty_variable_outranks_a_file():
+    """That applies to the gate, to a reference, and to the variables that the command inherits."""
+    Path("a").write_text("EMPTY=file\nCOPY=<${EMPTY}>")
+    with mock.patch.dict(os.environ, {"EMPTY": ""}, clear=True):
+        for variables in (env_files.load(["a"], {"EMPTY": ""}), os.environ):
+            assert variables["EMPTY"] == ""
+            assert variables["COPY"] == "<>"
+
+
+def test_a_later_file_sees_an_earlier_one():
+    """It can refer to those values and replace them. The others remain."""
+    Path("a").write_text("A=a\nB=a")
+    Path("b").write_text("B=b\nBOTH=${A}${B}")
+    with mock.patch.dict(os.environ, clear=True):
+        for variables in (env_files.load(["a", "b"], {}), os.environ):
+            assert variables.items() >= {"A": "a", "B": "b", "BOTH": "ab"}.items()
 
 
 @pytest.mark.slow
