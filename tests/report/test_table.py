@@ -17,6 +17,7 @@ names = st.text(st.characters(codec="utf-8"), min_size=1, max_size=200)
 leaves = st.one_of(
     names.map(unchecked),
     names.map(leaf),
+    names.map(lambda name: leaf("redis://kv", Cause.REFUSED, found_in=(name,), skip_after=30.0)),
     st.builds(
         lambda name, seen: leaf(name, Cause.REFUSED, seen, hint=seen), names, st.text(max_size=600)
     ),
@@ -108,6 +109,7 @@ def test_long_name_leaves_room_for_reasons() -> None:
     seen = "GET /a/long/path returned 503, expected 2xx"
     row = frame((leaf(name, Cause.NOT_READY, seen),), 100)[2]
     assert row == f"• waiting api.shop.example/a/long/path       12 s  <1 s  {seen}"
+    assert frame((leaf(name, Cause.NOT_READY, seen),), 100)[3].startswith("          (https) ")
     row = frame((leaf(name, Cause.NOT_READY, seen * 2),), 100)[2]
     assert row.startswith("• waiting api.shop.example/a/long/path    12 s  <1 s  GET ")
     assert name in frame((leaf(name, Cause.REFUSED, "refused"),), 100)[2]
@@ -117,11 +119,11 @@ REFUSAL = '10.0.0.1:5432 refused the login: password authentication failed for u
 
 
 def test_reason_wraps_at_80_columns() -> None:
-    """People need the end of a reason, and the host more than the user."""
+    """People need the end of a reason, and the host and the kind more than the user."""
     db = leaf("postgresql://app:***@db:5432/shop", Cause.AUTH_REFUSED, REFUSAL)
     assert frame((db,), 80)[2:] == [
         "• waiting db:5432/shop              12 s  <1 s  10.0.0.1:5432 refused the login:",
-        "                                                password authentication failed",
+        "          (postgresql)                          password authentication failed",
         '                                                for user "app" [auth-refused]',
     ]
 
@@ -191,3 +193,62 @@ def test_summary_of_very_many_is_short() -> None:
     assert lines[0].startswith("• waiting n0 ")
     assert any("and 460 more" in line for line in lines)
     assert any("500" in line for line in lines)
+
+
+FOUND = leaf(
+    "postgresql://app:***@db:5432/shop",
+    Cause.AUTH_REFUSED,
+    REFUSAL,
+    found_in=("DATABASE_URL", "DB_URL"),
+)
+
+
+def test_found_server_has_its_variable_and_kind() -> None:
+    """The address appears only in the reason. If that needs the room, the kind moves down."""
+    assert frame((FOUND,), 80)[2:] == [
+        "• waiting DATABASE_URL  12 s  <1 s  10.0.0.1:5432 refused the login: password",
+        '          (postgresql)              authentication failed for user "app"',
+        "                                    [auth-refused]",
+    ]
+    assert frame((FOUND,), 160)[2].startswith("• waiting DATABASE_URL (postgresql)  12 s ")
+    assert frame((FOUND,), 40)[1] == "• waiting DATABASE_URL (postgresql) 12 s"
+
+
+@pytest.mark.parametrize(
+    ("state", "label"),
+    [
+        (
+            leaf("app@db/shop", found_in=("DB_HOST",), products=("PostgreSQL", "MySQL")),
+            "DB_HOST (postgresql/mysql)",
+        ),
+        (leaf("db:1433", found_in=("MSSQL_HOST",)), "MSSQL_HOST"),
+        (leaf("redis://kv", found_in=("A\x1b",)), "A\\x1b (redis)"),
+        (leaf("redis://kv").replace(name="cache"), "cache (redis)"),
+        (leaf("redis://kv"), "redis://kv"),
+        (group("any(a, b)", leaf("redis://a"), leaf("mysql://b")), "any(a, b)"),
+    ],
+)
+def test_labels(state: State, label: str) -> None:
+    """A row adds the kind only if the gate knows it, and the name does not show it."""
+    assert frame((state,), 120)[2].startswith(f"✓ ready   {label}  ")
+
+
+def test_found_list_has_its_variable_once() -> None:
+    """Its members show their addresses, which their reasons do not repeat."""
+    members = (
+        leaf(f"kafka://{host}", Cause.REFUSED, f"{host} refused", host=host, found_in=("BROKERS",))
+        for host in ("10.0.0.1:9092", "10.0.0.2:9092")
+    )
+    assert frame((group("any(...)", *members),), 80)[2:] == [
+        "• waiting BROKERS (kafka)          12 s  now   0 of 1 ready [too-few]",
+        "• waiting   kafka://10.0.0.1:9092  12 s  <1 s  refused [refused]",
+        "• waiting   kafka://10.0.0.2:9092  12 s  <1 s  refused [refused]",
+    ]
+
+
+@pytest.mark.parametrize("rows", range(12, 25))
+def test_kinds_hide_no_dependency(rows: int) -> None:
+    """On a low screen, a kind gives up its own line, even beside a reason of one line."""
+    short = leaf("redis://kv", Cause.REFUSED, "no", found_in=("REDIS_URL",))
+    lines = frame((FOUND, *[short] * 9), 80, rows)
+    assert sum("REDIS_URL" in line for line in lines) == 9

@@ -19,7 +19,7 @@ from .output import restores
 from .plain import Plain
 from .table import Style, Table
 from .terminal import is_in_background
-from .words import advice, ended_by, leaves, name, needs_advice, remedy, sentence
+from .words import advice, ended_by, leaves, needs_advice, remedy, sentence, title
 
 # If the gate opens within this many seconds, it shows only the summary.
 FIRST_FRAME_SECONDS = 0.15
@@ -123,12 +123,12 @@ class Live:
         names: dict[str, str] = {}
         for state in leaves(blocking(states)):
             if (state.name, state.target) in self._lasting and (text := remedy(state)):
-                names.setdefault(text, name(state))
+                names.setdefault(text, title(state))
         return [f"hint for {first}: {text}" for text, first in names.items()]
 
     def _remarks(self, states: tuple[State, ...]) -> list[str]:
         """Return the notes and the warnings."""
-        lines = (f"warning: {name(state)}: {text}" for state in states for text in warnings(state))
+        lines = (f"warning: {title(state)}: {text}" for state in states for text in warnings(state))
         return [*self._notes, *lines]
 
     def _replacement(self) -> Plain | None:

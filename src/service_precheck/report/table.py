@@ -21,7 +21,7 @@ from service_precheck.core.text import seconds
 from service_precheck.engine.state import State, starts_anyway_in
 from service_precheck.system.environment import command_name
 
-from .words import MAX_EXPLAINED, brief_reason, name, shown_members, word
+from .words import MAX_EXPLAINED, brief_reason, name, shown_members, title, word
 
 # With fewer columns than these, reasons get their own lines, the heading is short, and times go.
 MIN_WIDE_COLUMNS, MIN_HEADING_COLUMNS, MIN_TIME_COLUMNS = 64, 50, 28
@@ -59,15 +59,22 @@ class Row(NamedTuple):
     is_cut: bool = False
 
     @property
-    def label(self) -> str:
-        """The indented name."""
-        return self.indent + name(self.state)
+    def label(self) -> list[str]:
+        """The indented title and the kind. The members of a group differ only in their names."""
+        return self._with_kind(name(self.state) if self.indent else title(self.state))
 
-    def label_in(self, width: int) -> Text:
+    def label_in(self, width: int, *, wraps: bool) -> Text:
         """Return the label for a column. A URL that is too long starts at its host."""
-        if cell_len(self.label) <= width:
-            return _unwrapped(self.label)
-        return _unwrapped(re.sub(r"\w+://([^/@ ]*@)?(?=[\w\[])", "", self.label))
+        label = self.label
+        if cell_len(label[0]) > width:
+            label = self._with_kind(re.sub(r"\w+://([^/@ ]*@)?(?=[\w\[])", "", label[0].lstrip()))
+        has_two_lines = wraps and not self.is_cut and cell_len(" ".join(label)) > width
+        return _unwrapped((f"\n{self.indent}" if has_two_lines else " ").join(label))
+
+    def _with_kind(self, text: str) -> list[str]:
+        kind = _kind(self.state)
+        is_needed = kind and not text.startswith(f"{kind}://")
+        return [self.indent + text, f"({kind})"] if is_needed else [self.indent + text]
 
 
 class Table:
@@ -110,9 +117,10 @@ class Table:
         The sentences in `below` follow the table, as far as there is room.
         """
         room = height - 2 if self._is_wide else height - 1
-        rows, counts = self._select(room if self._is_wide else room // 2)
+        all_rows = list(_rows(self._states))
+        rows, counts = self._select(all_rows, room if self._is_wide else room // 2)
         if not counts and self._ready_count > 1 and sum(self._heights(rows)) > room:
-            rows, counts = self._select(len(rows) - 1)
+            rows, counts = self._select(all_rows, len(rows) - 1)
         rows = self._cut(rows, room - len(counts))
         heading = _unwrapped(self._heading(timeout))
         body = self._body(rows, final=False)
@@ -124,12 +132,11 @@ class Table:
 
     def summary(self, closing: list[str]) -> list[str]:
         """Return the lines that stay on the screen: whole reasons and hints, then `closing`."""
-        rows, counts = self._select(MAX_EXPLAINED + 2)
+        rows, counts = self._select(list(_rows(self._states)), MAX_EXPLAINED + 2)
         return self._render([*self._body(rows, final=True), *counts, *closing])
 
-    def _select(self, limit: int) -> tuple[list[Row], list[Text]]:
+    def _select(self, rows: list[Row], limit: int) -> tuple[list[Row], list[Text]]:
         """Return the rows to show and the lines that count the others, at most `limit` in all."""
-        rows = list(_rows(self._states))
         if len(rows) <= limit:
             return rows, []
         rows = [row for row in rows if row.indent or not row.state.ready]
@@ -161,11 +168,12 @@ class Table:
 
     def _heights(self, rows: list[Row]) -> list[int]:
         """Return the number of lines that each row of a frame needs."""
-        *_, reason_width = self._widths(rows, final=False)
+        _, name_width, _, reason_width = self._widths(rows, final=False)
         heights = []
         for row in rows:
             if self._is_wide:
-                heights.append(self._reason_height(row, reason_width))
+                label = row.label_in(name_width, wraps=True).split()
+                heights.append(max(len(label), self._reason_height(row, reason_width)))
             elif row.state.ready:
                 heights.append(1)
             else:
@@ -195,7 +203,7 @@ class Table:
             yield _grid(widths, (Text(head, "dim") for head in heads))
         for row in rows:
             state = row.state
-            cells = [self._state_cell(word(state)), row.label_in(widths[1])]
+            cells = [self._state_cell(word(state)), row.label_in(widths[1], wraps=self._is_wide)]
             if self._is_wide:
                 times = Text(self._times(state, final).rjust(widths[2]))
                 yield _grid(widths, [*cells, times, self._reason(row, widths[3])])
@@ -220,15 +228,18 @@ class Table:
     def _widths(self, rows: list[Row], *, final: bool) -> tuple[int, int, int, int]:
         """Return the widths of the state, the name, the times and the reason.
 
-        Long names are cut to leave room for the reasons, but keep at least 30% of the line.
+        To leave room for the reasons, kinds go below their names. Then long names are cut, but they
+        keep at least 30% of the line.
         """
         times = max((len(self._times(row.state, final)) for row in rows), default=0)
         if not final:
             times = max(times, len(TIMES_HEAD))
         room = self._columns - self._state_width - times
-        names = max((cell_len(row.label) for row in rows), default=0)
-        reasons = max((cell_len(self._without_cause(row.state)) for row in rows), default=0)
-        names = max(len("dependency"), min(names, max(self._columns * 3 // 10, room - reasons)))
+        names = max((cell_len(" ".join(row.label)) for row in rows), default=0)
+        wrapped = max((cell_len(part) for row in rows for part in row.label), default=0)
+        reasons = max((cell_len(self._without_cause(row)) for row in rows), default=0)
+        least = min(wrapped, self._columns * 3 // 10)
+        names = max(len("dependency"), min(names, max(least, room - reasons)))
         return self._state_width, names, times, room - names
 
     def _state_cell(self, state: str) -> Text:
@@ -245,22 +256,24 @@ class Table:
             return seconds(self._ready_after.get((state.name, state.target), state.waited))
         return seconds(self._waited if final else int(self._waited))
 
-    def _sentence(self, state: State) -> str:
-        reason = brief_reason(state).removeprefix(f"{name(state)} ")
-        if self._style.verbose:
-            return f"(attempt {state.attempts}) {reason}"
-        return reason
+    def _sentence(self, row: Row) -> str:
+        """Return the reason, without an address at its start if the label has that, too."""
+        reason = brief_reason(row.state)
+        for address in (name(row.state), row.state.host):
+            if address in row.label[0]:
+                reason = reason.removeprefix(f"{address} ")
+        return f"(attempt {row.state.attempts}) {reason}" if self._style.verbose else reason
 
-    def _without_cause(self, state: State) -> str:
-        return self._sentence(state).removesuffix(f" [{state.cause}]")
+    def _without_cause(self, row: Row) -> str:
+        return self._sentence(row).removesuffix(f" [{row.state.cause}]")
 
     def _reason(self, row: Row, width: int) -> Text:
         """Return the whole reason, or one line of it. To fit into `width`, the cause goes first."""
-        reason = self._sentence(row.state)
+        reason = self._sentence(row)
         if not row.is_cut:
             return Text(reason, overflow="fold")
         if cell_len(reason) > width:
-            reason = self._without_cause(row.state)
+            reason = self._without_cause(row)
         return _unwrapped(reason)
 
     def _render(self, parts: Iterable[RenderableType]) -> list[str]:
@@ -289,6 +302,14 @@ def _rows(states: tuple[State, ...], indent: str = "") -> Iterator[Row]:
     for state in states:
         yield Row(state, indent)
         yield from _rows(shown_members(state), f"{indent}  ")
+
+
+def _kind(state: State) -> str:
+    """Return the scheme of a dependency, or "" for a bare address and for a written group."""
+    if state.members and title(state) != name(state):
+        return _kind(state.members[0])
+    scheme = re.match(r"[\w+]+(?=://)", state.target)
+    return scheme[0] if scheme else "/".join(state.products).lower()
 
 
 def _next(state: State) -> str:

@@ -31,6 +31,12 @@ def name(state: State) -> str:
     return escaped(state.name, MAX_NAME_LENGTH)
 
 
+def title(state: State) -> str:
+    """Return the setting in which `auto` has found the dependency, or else its name."""
+    found_in = (state.members[0] if state.members else state).found_in
+    return escaped(found_in[0], MAX_NAME_LENGTH) if found_in else name(state)
+
+
 def word(state: State) -> str:
     """Return the state in one word: `ready`, `waiting`, or `failed` if the gate has given up.
 
