@@ -62,3 +62,13 @@ def test_the_table() -> None:
     """The heading fits into 80 columns."""
     table = Table((GUESS,), 72.4, {}, 80, Style({"NO_COLOR": "1"}, verbose=False))
     assert table.frame(24, None)[0].endswith("after 1 min 12 s, starts anyway in 1 min 48 s")
+
+
+@pytest.mark.parametrize("columns", [40, 80])
+def test_a_row_announces_its_skip(columns: int) -> None:
+    """It does so even if another server blocks, but not if the gate ends before the skip."""
+    states = (leaf("kv", Cause.REFUSED, "refused"), GUESS)
+    table = Table(states, 72.4, {}, columns, Style({"NO_COLOR": "1"}, verbose=False))
+    *others, last = table.frame(24, None)
+    assert last.strip() == "the gate skips it in 1 min 48 s"
+    assert "skips" not in "".join([*others, *table.frame(24, 100.0), *table.summary([])])

@@ -57,6 +57,8 @@ class Row(NamedTuple):
     indent: str
     # True if there is only one line for the reason.
     is_cut: bool = False
+    # The seconds until the gate skips the dependency, or None if the row does not announce that.
+    skipped_in: float | None = None
 
     @property
     def label(self) -> list[str]:
@@ -117,7 +119,10 @@ class Table:
         The sentences in `below` follow the table, as far as there is room.
         """
         room = height - 2 if self._is_wide else height - 1
-        all_rows = list(_rows(self._states))
+        all_rows = [
+            row._replace(skipped_in=starts_anyway_in((row.state,), int(self._waited), timeout))
+            for row in _rows(self._states)
+        ]
         rows, counts = self._select(all_rows, room if self._is_wide else room // 2)
         if not counts and self._ready_count > 1 and sum(self._heights(rows)) > room:
             rows, counts = self._select(all_rows, len(rows) - 1)
@@ -271,6 +276,8 @@ class Table:
         """Return the whole reason, or one line of it. To fit into `width`, the cause goes first."""
         reason = self._sentence(row)
         if not row.is_cut:
+            if row.skipped_in is not None:
+                reason += f"\nthe gate skips it in {seconds(round(row.skipped_in))}"
             return Text(reason, overflow="fold")
         if cell_len(reason) > width:
             reason = self._without_cause(row)
