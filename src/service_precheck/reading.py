@@ -1,15 +1,14 @@
 """Read targets: `scheme://user@host:port/path?query#option=value`, alone or in groups.
 
-Discovery starts only here: for a whole `env(NAME)` in `parse_all`, and for `auto` in `expanded`.
+Discovery starts only here: for a whole `env(NAME)` in `builder_for`, and for `auto` in `expanded`.
 
-Parsing does not use the network. It reads no files, except those that options name, and the pod's
-own namespace for `kube://pod#all`. Some advice depends on whether a file exists.
+Reading does not use the network. Only `Reading.read_settings`, `with_files` and `with_local_advice`
+look at this machine's files.
 """
 
 import os
-import re
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from itertools import islice
 
 from service_precheck.arguments import ENV_FILE, variable
 from service_precheck.auto.planning.ports import with_protocols
@@ -27,101 +26,148 @@ from service_precheck.targets.masking import redacted
 from service_precheck.targets.option import Given
 from service_precheck.targets.options.security import UNIX_SOCKET
 from service_precheck.targets.syntax.reader import read_template
-from service_precheck.targets.syntax.template import TargetTemplate
+from service_precheck.targets.syntax.template import TargetTemplate, Template
 from service_precheck.targets.target import MAX_TARGET_LENGTH, Target
 
 MAX_TARGETS = 10_000
 MAX_ERRORS = 100
-# The environment variable with targets, one on each line.
-TARGETS_VARIABLE = "PRECHECK_TARGETS"
-# Alone in the annotation, one of these words switches the gate off. The policy has the same list.
-OFF_WORDS = ("false", "disabled", "none", "off")
-# People mistake the annotation for a switch, and templates write some of these for a missing value.
-_SWITCH_WORDS = ("true", "yes", "on", "enable", "enabled", "1", "no", "disable", "0", "null", "nil")
 
 
-def parse(text: str) -> Node:
-    """Return the tree of one target or group. Raises UsageError."""
-    return parse_all([(text, "")], probed=False, reads_files=False).members[0]
+class Reading:
+    """Some texts on their way to targets. Each comes with its place, such as "argument 2".
+
+    The constructor parses each text. The caller then takes the steps that it needs, in the order of
+    the methods. A step leaves out each text that already has an error, and `group` raises them all.
+    """
+
+    def __init__(self, texts: Iterable[tuple[str, str]]) -> None:
+        self._texts = list(islice(texts, MAX_TARGETS + 1))
+        # These three have the numbers of the texts as their keys.
+        self._templates: dict[int, Template] = {}
+        self._nodes: dict[int, Node] = {}
+        self._errors: dict[int, UsageError] = {}
+        self._files = NO_FILES
+        for number, (text, _) in enumerate(self._texts):
+            try:
+                self._templates[number] = read_template(text.strip())
+            except UsageError as error:
+                self._errors[number] = error
+                # The next texts may be the rest of an unclosed group, or even of a password in it.
+                if error.errors[-1].kind is ErrorKind.UNCLOSED_GROUP:
+                    del self._texts[number + 1 :]
+                    break
+
+    def check_texts(self, check: Callable[[str], None]) -> None:
+        """Run a check on each text. Its UsageError replaces that of the parser."""
+        for number, (text, _) in enumerate(self._texts):
+            try:
+                check(text)
+            except UsageError as error:
+                self._errors[number] = error
+
+    def read_settings(self, builder: Builder) -> None:
+        """Read the files of `auto#file=`, for the other targets. Raises UsageError at once."""
+        environment = builder.variables.environment
+        paths: tuple[str, ...] = ()
+        if naming := [number for number, (text, _) in enumerate(self._texts) if names_files(text)]:
+            from service_precheck.auto.planning.files import read_files  # noqa: PLC0415 it is slow
+            from service_precheck.targets.auto import FILE, merged  # noqa: PLC0415
+
+            self._step(naming, lambda number: self._built(number, builder))
+            if builder.probed:
+                self.apply(with_files)
+            paths = merged(self._nodes.values())[FILE]
+            self._files = read_files(paths, environment)
+        if not environment.get(variable(ENV_FILE)) and (unnamed := _unnamed_dotenv_files(paths)):
+            self._files = FileSettings(self._files.values, self._files.variants, unnamed)
+
+    def build(self, builder: Builder) -> None:
+        """Fill in the variables, and build the targets. `auto` stays as it is, until `expanded`."""
+        builder = builder.with_files(self._files)
+        rest = [number for number in self._templates if number not in self._nodes]
+        self._step(rest, lambda number: self._built(number, builder))
+
+    def apply(self, change: Callable[[Node], Node]) -> None:
+        """Replace each target or group. `change` may raise UsageError."""
+        self._step(list(self._nodes), lambda number: change(self._nodes[number]))
+
+    def group(self, advise: Callable[[InvalidInput], InvalidInput] = lambda error: error) -> Group:
+        """Return `all(...)` of the targets. Raises UsageError, with `advise` for each error."""
+        errors = list(islice(self._shown_errors(advise), MAX_ERRORS)) if self._errors else []
+        if len(self._texts) > MAX_TARGETS:
+            message = f"there are more than {MAX_TARGETS} targets"
+            errors.append(InvalidInput(message, "split them between several gates"))
+        if errors:
+            raise UsageError(*errors)
+        members = _with_distinct_names([self._nodes[number] for number in sorted(self._nodes)])
+        return Group(GroupKind.ALL, len(members), members, files=self._files)
+
+    def _step(self, numbers: Iterable[int], result: Callable[[int], Node]) -> None:
+        for number in numbers:
+            if number not in self._errors and len(self._errors) < MAX_ERRORS:
+                try:
+                    self._nodes[number] = result(number)
+                except UsageError as error:
+                    self._errors[number] = error
+                    self._nodes.pop(number, None)
+
+    def _built(self, number: int, builder: Builder) -> Node:
+        node, (text, _) = builder.build(self._templates[number]), self._texts[number]
+        if text.endswith("\n") and "#" not in text and "(" not in text:
+            # Kubernetes or a shell may have put a variable here, which the application gets whole.
+            advice = f"remove it, or write >- in YAML; {ECHO_ADDS_LINE_BREAK}"
+            raise invalid("the target ends with a line break", advice, part="\n")
+        return node
+
+    def _shown_errors(
+        self, advise: Callable[[InvalidInput], InvalidInput]
+    ) -> Iterator[InvalidInput]:
+        """Yield the errors in the order of their texts, without secrets."""
+        from service_precheck.targets.quoting import for_display  # noqa: PLC0415 rarely needed
+
+        for number in sorted(self._errors):
+            text, place = self._texts[number]
+            shown = text if len(text) <= MAX_TARGET_LENGTH else ""
+            for error in self._errors[number].errors:
+                yield for_display(advise(error), shown, place)
+
+
+def parse(text: str, environment: Mapping[str, str] | None = None) -> Node:
+    """Return one target or group, which will not be probed here. Raises UsageError."""
+    reading = Reading([(text, "")])
+    reading.build(builder_for(Variables(environment or {}), probed=False))
+    return reading.group().members[0]
 
 
 def parse_all(
     texts: Iterable[tuple[str, str]],
     environment: Mapping[str, str] | None = None,
     *,
-    probed: bool = True,
     allows_skipping: bool = False,
-    in_annotation: bool = False,
-    reads_files: bool = True,
 ) -> Group:
-    """Return `all(...)` of the targets in `texts`. Raises UsageError for all invalid texts.
+    """Return the targets that this process will probe. Raises UsageError for all invalid texts.
 
-    Each text comes with its place, such as "argument 2". The values of variables, as in
-    `env(DB_HOST):5432`, come from `environment`, or with `reads_files`, from the files of
-    `auto#file=`. If the targets will be `probed`, the variables with their passwords must be set,
-    too, and libpq's variables apply. The files that options name must then be valid.
-
-    With `allows_skipping`, a missing or unusable value is not an error under `#on-timeout=start`.
-    See `Target.unusable`. With `in_annotation`, no target may run a program. The target `auto`
-    stays as it is, until the caller passes the result to `expanded`.
+    `allows_skipping` is for the `Builder`.
     """
-    texts, environment = list(texts), environment or {}
-    plain = builder_for(Variables(environment), probed=probed, allows_skipping=allows_skipping)
-    files = _read_files([text for text, _ in texts], plain) if reads_files else NO_FILES
-    variables = Variables(environment, files=files)
-    builder = builder_for(variables, probed=probed, allows_skipping=allows_skipping)
-    members: list[Node] = []
-    errors: list[InvalidInput] = []
-    for text, place in texts:
-        try:
-            if in_annotation:
-                _reject_switch(text)
-            members.append(_read(text, plain if names_files(text) else builder))
-            if in_annotation:
-                _reject_programs(members[-1])
-            if probed:
-                members[-1] = with_files(members[-1])
-        except UsageError as error:
-            errors += _for_display(error, text, place, reads_files=reads_files)
-            # The next texts may be the rest of an unclosed group, or even of a password in it.
-            if len(errors) >= MAX_ERRORS or errors[-1].kind is ErrorKind.UNCLOSED_GROUP:
-                break
-        if len(members) > MAX_TARGETS:
-            message = f"there are more than {MAX_TARGETS} targets"
-            errors.append(InvalidInput(message, "split them between several gates"))
-            break
-    if errors:
-        raise UsageError(*errors)
-    return Group(GroupKind.ALL, len(members), _with_distinct_names(members), files=files)
+    variables = Variables(environment or {})
+    builder = builder_for(variables, probed=True, allows_skipping=allows_skipping)
+    reading = Reading(texts)
+    reading.read_settings(builder)
+    reading.build(builder)
+    reading.apply(with_files)
+    return reading.group(with_local_advice)
 
 
-def _for_display(
-    error: UsageError, text: str, place: str, *, reads_files: bool
-) -> Iterator[InvalidInput]:
-    """Yield the errors in one text, without secrets. Only errors need these modules."""
+def with_local_advice(error: InvalidInput) -> InvalidInput:
+    """Return an error with better advice, if its text is a path on this machine."""
     from service_precheck.targets.advice.local_files import with_local_path  # noqa: PLC0415
-    from service_precheck.targets.quoting import for_display  # noqa: PLC0415
 
-    shown = text if len(text) <= MAX_TARGET_LENGTH else ""
-    for found in error.errors[:MAX_ERRORS]:
-        yield for_display(with_local_path(found) if reads_files else found, shown, place)
+    return with_local_path(error)
 
 
 def names_files(text: str) -> bool:
     """Return True for the text of `auto` with `#file=`."""
     return text.lstrip().startswith("auto#") and "#file=" in text
-
-
-def _read_files(texts: list[str], builder: Builder) -> FileSettings:
-    """Return the settings of `auto#file=`, which the other targets may use. Raises UsageError."""
-    environment = builder.variables.environment
-    files = NO_FILES
-    if paths := _named_files(texts, builder):
-        from service_precheck.auto.planning.files import read_files  # noqa: PLC0415 it loads libraries
-
-        files = read_files(paths, environment)
-    unnamed = () if environment.get(variable(ENV_FILE)) else _unnamed_dotenv_files(paths)
-    return FileSettings(files.values, files.variants, unnamed) if unnamed else files
 
 
 def _unnamed_dotenv_files(paths: Iterable[str]) -> tuple[str, ...]:
@@ -135,21 +181,6 @@ def _unnamed_dotenv_files(paths: Iterable[str]) -> tuple[str, ...]:
         elif os.path.isfile(name):
             unnamed.append(name)
     return tuple(unnamed)
-
-
-def _named_files(texts: list[str], builder: Builder) -> tuple[str, ...]:
-    naming = list(filter(names_files, texts))
-    if not naming:
-        return ()
-    from service_precheck.targets.auto import FILE, merged  # noqa: PLC0415 only auto needs it
-
-    nodes = []
-    for text in naming:
-        # The caller reports such an error, with its place.
-        with suppress(UsageError):
-            node = _read(text, builder)
-            nodes.append(with_files(node) if builder.probed else node)
-    return merged(nodes)[FILE]
 
 
 def expanded(root: Group, environment: Mapping[str, str], caller: Caller = Caller.GATE) -> Group:
@@ -182,40 +213,6 @@ def _for_variable(
     from service_precheck.auto.planning import for_variable  # noqa: PLC0415 it loads discovery
 
     return for_variable.for_variable(template, variables, environment, validate)
-
-
-def _read(argument: str, builder: Builder) -> Node:
-    node = builder.build(read_template(argument.strip()))
-    if argument.endswith("\n") and "#" not in argument and "(" not in argument:
-        # Kubernetes or a shell may have put a variable here, which the application gets untrimmed.
-        advice = f"remove it, or write >- in YAML; {ECHO_ADDS_LINE_BREAK}"
-        raise invalid("the target ends with a line break", advice, part="\n")
-    return node
-
-
-def _reject_switch(text: str) -> None:
-    """Raise UsageError, because the word would otherwise be a host that never exists."""
-    if text.lower() in OFF_WORDS:
-        problem = "this word switches the gate off only if it is the whole annotation"
-        advice = f"remove it or all other lines; for a host with this name, write dns://{text}"
-        raise invalid(problem, advice)
-    if text.lower() in _SWITCH_WORDS:
-        advice = "write auto to wait for the application's servers, or off to wait for none"
-        if text.isalpha():
-            advice += f"; for a host with this name, write dns://{text}"
-        raise invalid("the annotation takes targets, and this word is not one", advice)
-
-
-def _reject_programs(node: Node) -> None:
-    """Raise UsageError if an annotation must not contain a target."""
-    advice = "put this target into an init container of your own"
-    for target in leaves(node):
-        if target.scheme.name == "exec":
-            raise invalid("an annotation cannot run a program", advice, part="exec")
-        for option in target.given_options:
-            if not option.allowed_in_annotation:
-                problem = f"an annotation cannot use #{option.name}, which can run a program"
-                raise invalid(problem, f"remove it, or {advice}", part=f"#{option.name}")
 
 
 def with_files(node: Node) -> Node:
@@ -257,36 +254,3 @@ def _with_distinct_names(members: list[Node]) -> tuple[Node, ...]:
         return leaf.replace(apart=apart) if apart else leaf
 
     return tuple(map_leaves(member, set_apart) for member in members)
-
-
-def lines(text: str, source: str) -> Iterator[tuple[str, str]]:
-    """Yield the target on each line of a file or variable, with its place, such as `targets:3`."""
-    for number, line in enumerate(re.split(r"\r\n?|\n", text), 1):
-        if target := _without_comment(line.strip()):
-            yield target, f"{source}:{number}"
-
-
-def annotation_lines(text: str, source: str) -> list[tuple[str, str]]:
-    """Like `lines`, but an annotation that consists of one of the OFF_WORDS has no targets."""
-    found = list(lines(text, source))
-    is_off = len(found) == 1 and found[0][0].lower() in OFF_WORDS
-    return [] if is_off else found
-
-
-def _without_comment(line: str) -> str:
-    """Cut a line at a `#` that comes first or follows white space.
-
-    An option or the rest of a password is not a comment. It stays, and the parser rejects it.
-    """
-    for mark in re.finditer(r"^#|(?<=\s)#(?!-*[^\W\d_](?:[^\W\d_]|-)*=)", line):
-        before = line[: mark.start()]
-        if not ("@" in line[mark.end() :] and _ends_in_password(before)):
-            return before.rstrip()
-    return line
-
-
-def _ends_in_password(text: str) -> bool:
-    """Return True if a text ends with `://NAME:TEXT`, and TEXT cannot be a port."""
-    _, slashes, rest = text.rpartition("://")
-    found = re.fullmatch(r"[^:/?#\[@,);$]*:(?!\$\(|env\(|[0-9]+\s*(?:[/?#,);]|$))[^@]*", rest)
-    return bool(slashes and found)

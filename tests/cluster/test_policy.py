@@ -42,7 +42,6 @@ from harness.guides import blocks, guide, section
 from harness.ports import free_port
 from harness.tls import Authority
 from service_precheck.arguments import OPEN, WAIT_FOR
-from service_precheck.reading import OFF_WORDS
 from service_precheck.stack.model.api import injection
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import (
@@ -55,6 +54,7 @@ from service_precheck.stack.model.api.injection import (
 )
 from service_precheck.stack.model.api.pods import PodTemplate
 from service_precheck.targets.app_image import APP_IMAGE
+from service_precheck.targets.lines import OFF_WORDS
 from tests.cluster import webhook
 from tests.cluster.charts import story
 from tests.cluster.registration import registered

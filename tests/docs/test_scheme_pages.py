@@ -54,7 +54,7 @@ def in_sentences(text: str) -> list[str]:
 
 def parse(target: str) -> None:
     """Raise UsageError if a target is invalid, even with the variables that the pages use."""
-    reading.parse_all([(target, "")], VARIABLES, probed=False)
+    reading.parse(target, VARIABLES)
 
 
 @page_by_page

@@ -239,7 +239,7 @@ def test_a_table_in_the_url_requires_nothing() -> None:
 def test_the_folder_of_another_machine_is_not_read() -> None:
     """`explain` and `lint` accept a folder that exists only in the pod."""
     text = f"{DATABASE}#migration-dir=/nowhere"
-    assert reading.parse_all([(text, "")], probed=False).members == (reading.parse(text),)
+    assert reading.parse(text).from_files is None
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import InvalidInput, UsageError
-from service_precheck.reading import parse_all
+from service_precheck.reading import parse, parse_all, with_files
 from service_precheck.targets import app_image
 from tests.migrations.folders import ids
 
@@ -36,13 +36,14 @@ def image(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return folder
 
 
-def parse(form: str, path: Path | str, *, reads_files: bool = True) -> None:
-    parse_all([(form.replace("PATH", str(path)), "")], reads_files=reads_files)
+def check_paths(form: str, path: Path | str) -> None:
+    """Check the paths in a target, but read no settings."""
+    with_files(parse(form.replace("PATH", str(path))))
 
 
 def error_in(form: str, path: Path | str) -> InvalidInput:
     with pytest.raises(UsageError) as raised:
-        parse(form, path)
+        parse_all([(form.replace("PATH", str(path)), "")])
     (error,) = raised.value.errors
     return error
 
@@ -65,14 +66,14 @@ def test_a_missing_file(image: Path, form: str) -> None:
 @pytest.mark.parametrize("form", FORMS[1:] + FILE_TARGETS)
 def test_other_files_may_arrive(image: Path, form: str) -> None:
     """A path that only starts like the mount is not in it."""
-    parse(form, f"{image}s/key", reads_files=False)
+    check_paths(form, f"{image}s/key")
 
 
 @pytest.mark.parametrize("form", FORMS + FILE_TARGETS)
 def test_links(image: Path, tmp_path: Path, form: str) -> None:
     """A relative link works. An absolute one would lead to the gate's own file."""
     (image / "relative").symlink_to("app")
-    parse(form, image / "relative/sql", reads_files=False)
+    check_paths(form, image / "relative/sql")
     (tmp_path / "sql").mkdir()
     (image / "absolute").symlink_to(tmp_path)
     error = error_in(form, image / "absolute/sql")
@@ -95,7 +96,7 @@ def test_links_that_hide_nothing(image: Path) -> None:
     (image / "V2.sql").touch()
     (image / "app/sql/V2__notes.sql").symlink_to("/V2.sql")
     (image / "app/uploads").symlink_to("/volume/uploads")
-    parse(f"{DIR}PATH", image / "app/*")
+    check_paths(f"{DIR}PATH", image / "app/*")
 
 
 def test_a_link_beside_the_matching_folders(image: Path) -> None:
@@ -103,7 +104,7 @@ def test_a_link_beside_the_matching_folders(image: Path) -> None:
     (image / "data").mkdir()
     (image / "media").symlink_to("/data")
     (image / "loop").symlink_to("loop")
-    parse(f"{DIR}PATH", image / "*/sql")
+    check_paths(f"{DIR}PATH", image / "*/sql")
     (image / "data/sql").mkdir()
     (image / "data/sql/V7__notes.sql").touch()
     assert "7" in ids(image / "*/sql")

@@ -105,7 +105,7 @@ def rows(table: str) -> list[list[str]]:
 
 def read(text: str, **variables: str) -> Node:
     """Return the tree of a text with variables."""
-    return parse_all([(text, "")], variables, probed=False).members[0]
+    return parse(text, variables)
 
 
 def shown(text: str, **variables: str) -> str:

@@ -15,11 +15,12 @@ from service_precheck.connections.kinds import kind_of
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.secrets import Password
 from service_precheck.core.verdict import ready
-from service_precheck.reading import lines, parse, parse_all
+from service_precheck.reading import parse, parse_all
 from service_precheck.targets import schemes, values
 from service_precheck.targets.building.group_rules import can_be_gone, repeated
 from service_precheck.targets.common_options import COMMON, NAME, OUTERMOST, SUCCESSES, TIMEOUT
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
+from service_precheck.targets.lines import lines
 from service_precheck.targets.option import AnyOption
 from service_precheck.targets.target import Form, Scheme, Target
 

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from service_precheck.auto.planning.found_targets import discover
 from service_precheck.core.errors import UsageError
-from service_precheck.reading import parse, parse_all
+from service_precheck.reading import parse
 from service_precheck.targets.auto import merged
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
@@ -148,7 +148,7 @@ def test_a_plus_sign(url: str, has_note: bool) -> None:
 def test_a_pasted_password(start: str, password: str) -> None:
     """With one `@`, and no port after the first colon, the password ends at the `@`."""
     variables = {"URL": f"{start}:{password}@db/1"}
-    (target,) = leaves(parse_all([("env(URL)", "")], variables, probed=False))
+    (target,) = leaves(parse("env(URL)", variables))
     assert (target.host.partition("\\")[0], target.password.reveal()) == ("db", password)
     if not start.startswith("sqlserver"):
         (guess,) = discover(variables, merged(()), (), None).targets
@@ -189,7 +189,7 @@ DOUBTFUL = r"^\d{1,5}[/?,]|(^|/.*)\?.*=|password="
 def read(url: str) -> Target | UsageError:
     """Return the first target for `env(URL)`, or the error."""
     try:
-        return next(leaves(parse_all([("env(URL)", "")], {"URL": url}, probed=False)))
+        return next(leaves(parse("env(URL)", {"URL": url})))
     except UsageError as error:
         return error
 

@@ -7,9 +7,10 @@ from hypothesis import strategies as st
 from service_precheck.core.errors import UsageError
 from service_precheck.core.secrets import Secrets, printable
 from service_precheck.protocols.exec import ARG
-from service_precheck.reading import lines, parse_all
+from service_precheck.reading import parse, parse_all
 from service_precheck.targets.common_options import NAME, OPTIONAL
 from service_precheck.targets.groups import Group, leaves
+from service_precheck.targets.lines import lines
 from service_precheck.targets.target import Target
 
 ODD = "a#b@c,d%e)f:g/h?i&j$(HOST) env(HOST) ${PORT}"
@@ -584,5 +585,5 @@ def test_a_program_in_a_value_is_unusable() -> None:
 )
 def test_values_that_only_look_like_programs(text: str, value: str, scheme: str) -> None:
     """A host may have the name exec, and a target that says `exec:` itself may use variables."""
-    (target,) = leaves(parse_all([(text, "")], {"V": value}, probed=False))
+    (target,) = leaves(parse(text, {"V": value}))
     assert target.scheme.name == scheme

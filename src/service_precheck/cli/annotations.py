@@ -7,7 +7,7 @@ annotation. See https://kubernetes.io/docs/concepts/workloads/pods/downward-api/
 import os
 
 from service_precheck.arguments import opening_reason
-from service_precheck.reading import lines
+from service_precheck.targets.lines import lines
 from service_precheck.targets.masking import mask
 
 TARGETS_FILE = "wait-for"

@@ -23,7 +23,7 @@ from service_precheck.core.runtime import Caller, Runtime
 from service_precheck.core.text import counted, escaped
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.state import ExitStatus, GateSettings, Outcome
-from service_precheck.reading import TARGETS_VARIABLE, expanded
+from service_precheck.reading import expanded
 from service_precheck.report import formats, output
 from service_precheck.report.termination import TerminationLog
 from service_precheck.report.words import opened_unchecked
@@ -32,6 +32,7 @@ from service_precheck.system.environment import command_name, detect_runtime
 from service_precheck.targets import schemes
 from service_precheck.targets.advice.foreign_syntax import foreign_start
 from service_precheck.targets.groups import Group
+from service_precheck.targets.lines import TARGETS_VARIABLE
 from service_precheck.targets.target import Target
 
 from . import ci_timeout, ready_file

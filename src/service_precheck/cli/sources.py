@@ -14,15 +14,23 @@ from service_precheck.arguments import (
     with_advice,
 )
 from service_precheck.core.errors import InvalidInput, UsageError
-from service_precheck.reading import TARGETS_VARIABLE, annotation_lines, lines, parse_all
+from service_precheck.reading import Reading, builder_for, with_files, with_local_advice
 from service_precheck.system import extras
 from service_precheck.targets.advice.foreign_syntax import (
     foreign_exec,
     misplaced_commands,
     starts_with_tool,
 )
+from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.groups import AUTO, Group
 from service_precheck.targets.input_files import read_input, source_name
+from service_precheck.targets.lines import (
+    TARGETS_VARIABLE,
+    annotation_lines,
+    lines,
+    reject_switch,
+    without_programs,
+)
 
 from .annotations import TARGETS_FILE
 
@@ -53,7 +61,7 @@ def read_request(
     """Parse the targets of a command line. Raises UsageError with all errors in the input.
 
     Raises TimeoutError if reading a file takes longer than `--timeout`. `probed` and
-    `allows_skipping` are as in `parse_all`.
+    `allows_skipping` are for the `Builder`.
     """
     texts: list[tuple[str, str]] = [*parsed.operands]
     errors = list(parsed.errors)
@@ -70,16 +78,19 @@ def read_request(
     has_variable = TARGETS_VARIABLE in environment
     if reads_settings and implies_auto(parsed, has_targets_variable=has_variable):
         texts.append((AUTO, "the default"))
-    root = None
+    builder = builder_for(Variables(environment), probed=probed, allows_skipping=allows_skipping)
+    reading, root = Reading(texts), None
     try:
-        root = parse_all(
-            texts,
-            environment,
-            probed=probed,
-            allows_skipping=allows_skipping,
-            in_annotation=bool(annotations),
-            reads_files=reads_settings,
-        )
+        if annotations:
+            reading.check_texts(reject_switch)
+        if reads_settings:
+            reading.read_settings(builder)
+        reading.build(builder)
+        if annotations:
+            reading.apply(without_programs)
+        if probed:
+            reading.apply(with_files)
+        root = reading.group(with_local_advice) if reads_settings else reading.group()
     except UsageError as error:
         errors += error.errors
     may_be_empty = annotations or parsed.options.get("allow-empty")

@@ -75,8 +75,8 @@ class Syntax(NamedTuple):
         """Like `read`, for a subcommand that takes targets and variables as the gate does.
 
         The gate's other variables have no effect. If the targets will be `probed`, the variables
-        for their passwords must be set. `allows_skipping` is as in `parse_all`, and
-        `shows_overrides` as in `env_files.load`.
+        for their passwords must be set. `allows_skipping` is for the `Builder`, and
+        `shows_overrides` is as in `env_files.load`.
         """
         parsed = self._parse(arguments, environment)
         if paths := parsed.options.get(ENV_FILE.name):

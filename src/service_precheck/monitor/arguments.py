@@ -8,8 +8,9 @@ from service_precheck.core.errors import Masked, UsageError, closest, invalid
 from service_precheck.core.runtime import Caller
 from service_precheck.library import log_notes, parsed
 from service_precheck.net.addresses import is_address
-from service_precheck.reading import TARGETS_VARIABLE, expanded, lines, parse_all
+from service_precheck.reading import expanded, parse_all
 from service_precheck.targets.groups import Group, leaves
+from service_precheck.targets.lines import TARGETS_VARIABLE, lines
 from service_precheck.targets.masking import mask
 from service_precheck.targets.values import PORT, ValueKind
 

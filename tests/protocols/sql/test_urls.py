@@ -7,7 +7,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.sql.probe import QUERY
-from service_precheck.reading import parse_all
+from service_precheck.reading import parse, parse_all
 from service_precheck.targets.target import Target
 
 MSSQL, ORACLE = "mssql+pymssql://", "oracle+oracledb://"
@@ -16,7 +16,7 @@ VERIFIED = "?encryption=require#ca=system"
 
 
 def read(text: str, **environment: str) -> Target:
-    (target,) = parse_all([(text, "")], environment, probed=False).members
+    target = parse(text, environment)
     assert isinstance(target, Target)
     return target
 

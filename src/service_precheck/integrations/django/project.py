@@ -16,12 +16,13 @@ from service_precheck.core.file_settings import NO_FILES, FileSettings
 from service_precheck.monitor.calls import CallLimits
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.settings import REQUESTS_KEY
-from service_precheck.reading import TARGETS_VARIABLE, lines, parse_all, with_files
+from service_precheck.reading import parse_all, with_files
 from service_precheck.targets.building.single import group_of
 from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.common_options import COMMON, NAME
 from service_precheck.targets.groups import Group, GroupKind, Node
+from service_precheck.targets.lines import TARGETS_VARIABLE, lines
 from service_precheck.targets.masking import mask
 from service_precheck.targets.option import Given
 

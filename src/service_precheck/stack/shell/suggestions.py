@@ -17,7 +17,7 @@ from service_precheck.core.errors import InvalidInput, UsageError, suggestion
 from service_precheck.core.project import documentation
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.paths import full_kind
-from service_precheck.reading import parse_all
+from service_precheck.reading import parse
 from service_precheck.targets.advice.foreign_schemes import SPECIAL
 from service_precheck.targets.spelling import quoted
 
@@ -333,7 +333,7 @@ def _is_valid(target: str) -> bool:
     if not example or "$" in example:
         return False
     try:
-        parse_all([(example, "")], {}, probed=False, reads_files=False)
+        parse(example)
     except UsageError:
         return False
     return True

@@ -6,6 +6,7 @@ from functools import partial
 
 from service_precheck.connections.connection import Connection
 from service_precheck.core.errors import UsageError, invalid, labelled
+from service_precheck.core.file_settings import FileSettings
 from service_precheck.core.secrets import Password
 from service_precheck.targets.common_options import ON_TIMEOUT
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, map_leaves
@@ -54,6 +55,15 @@ class Builder:
         self.probed = probed
         self.for_variable = for_variable
         self.allows_skipping = allows_skipping
+
+    def with_files(self, files: FileSettings) -> Builder:
+        """Return a builder that also knows the settings in some files."""
+        return Builder(
+            Variables(self.variables.environment, self.variables.unknown, files),
+            probed=self.probed,
+            allows_skipping=self.allows_skipping,
+            for_variable=self.for_variable,
+        )
 
     def build(self, template: Template, *, negated: bool = False, may_skip: bool = False) -> Node:
         """Return the target or the group. The flags describe the groups around it.

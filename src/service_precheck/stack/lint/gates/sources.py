@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from service_precheck.core.errors import is_typo, similar
-from service_precheck.reading import TARGETS_VARIABLE
 from service_precheck.stack.lint.findings import Finding, Level, Rule, either, missing
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvFrom, EnvVar, Source, SourceKind
@@ -15,6 +14,7 @@ from service_precheck.stack.model.names.spelling import lookalikes
 from service_precheck.stack.model.objects.configs import Config
 from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.model.producers.creators import has_creator
+from service_precheck.targets.lines import TARGETS_VARIABLE
 
 
 @dataclass(frozen=True)

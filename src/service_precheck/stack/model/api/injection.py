@@ -9,8 +9,8 @@ from posixpath import basename
 from msgspec.structs import replace
 
 from service_precheck.arguments import ANNOTATIONS_OPTION, OPEN, WAIT_FOR, opening_reason
-from service_precheck.reading import annotation_lines
 from service_precheck.targets.app_image import APP_IMAGE, is_in_image
+from service_precheck.targets.lines import annotation_lines
 
 from .containers import Container
 from .pods import PodTemplate

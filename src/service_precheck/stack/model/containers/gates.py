@@ -20,7 +20,7 @@ from service_precheck.connections.text import strictly_decoded
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
 from service_precheck.core.runtime import Runtime
 from service_precheck.migrations.options import check_options
-from service_precheck.reading import TARGETS_VARIABLE, builder_for, lines, names_files, parse_all
+from service_precheck.reading import Reading, builder_for, names_files
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import (
     GATES,
@@ -49,6 +49,7 @@ from service_precheck.targets.common_options import (
     TIMEOUT,
 )
 from service_precheck.targets.groups import AUTO, Node, is_auto, leaves
+from service_precheck.targets.lines import TARGETS_VARIABLE, lines, reject_switch, without_programs
 from service_precheck.targets.option import AnyOption
 from service_precheck.targets.options.schema import MIGRATION_DIR
 from service_precheck.targets.quoting import for_display
@@ -521,10 +522,14 @@ def _parse(
     entries: Iterable[_Entry], values: Mapping[str, str], *, in_annotation: bool
 ) -> tuple[tuple[Node, ...], tuple[InvalidInput, ...]]:
     """Return either the targets, or the errors in them."""
+    reading = Reading(entries)
+    if in_annotation:
+        reading.check_texts(reject_switch)
+    reading.build(builder_for(Variables(values), probed=False))
+    if in_annotation:
+        reading.apply(without_programs)
     try:
-        return parse_all(
-            entries, values, probed=False, in_annotation=in_annotation, reads_files=False
-        ).members, ()
+        return reading.group().members, ()
     except UsageError as error:
         return (), error.errors
 

@@ -23,10 +23,10 @@ from dataclasses import dataclass, field, replace
 
 from service_precheck.core.secret_names import LABEL, is_probably_secret
 from service_precheck.discovery.settings.names import Key, Meaning, key_named
-from service_precheck.reading import lines
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.configs import Secret
 from service_precheck.stack.model.objects.stack import Stack, once_per_instance
+from service_precheck.targets.lines import lines
 
 from .settings import HOST_NAME, SERVER_SCHEME, Candidate, candidates, port_in
 

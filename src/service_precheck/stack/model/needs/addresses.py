@@ -10,7 +10,6 @@ from pathlib import PurePosixPath
 from service_precheck.core.errors import is_typo
 from service_precheck.discovery.servers.addresses import DATABASE_FILES
 from service_precheck.discovery.settings.names import Key, key_named
-from service_precheck.reading import TARGETS_VARIABLE
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.containers.gates import has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import (
@@ -32,6 +31,7 @@ from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import servers
+from service_precheck.targets.lines import TARGETS_VARIABLE
 
 from .evidence import Evidence, Origin
 
