@@ -7,9 +7,9 @@ FACTS = Facts(
     # this.
     mutated_replies={
         "mongodb": (
-            MutatedReply(b"isWritablePrimary\x00\x01", b"isWritablePrimary\x00\x00", "starting"),
+            MutatedReply(b"ismaster\x00\x01", b"ismaster\x00\x00", "starting"),
             MutatedReply(b"rs0", b"rs1", "missing-object"),
-            MutatedReply(b"v=f", b"v=g", "protocol"),
+            MutatedReply(b"v=j", b"v=k", "protocol"),
         )
     },
     user_alone=True,

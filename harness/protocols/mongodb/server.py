@@ -289,7 +289,10 @@ class Member(Server):
         if command in self.replies:
             return self.replies[command]
         if command.lower() in ("hello", "ismaster"):
-            return {**_ANY, "ismaster": self.hello["isWritablePrimary"], **self.hello}
+            reply = {**_ANY, **self.hello}
+            if command != "hello":
+                reply["ismaster"] = reply.pop("isWritablePrimary")
+            return reply
         if command == "insert" and not self.hello["isWritablePrimary"]:
             return error(10107, "NotWritablePrimary", "not primary")
         serves = self.hello["isWritablePrimary"] or self.hello.get("secondary")

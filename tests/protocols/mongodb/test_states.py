@@ -94,12 +94,21 @@ def test_standalone_among_several_hosts(ask: Ask, enter: Enter) -> None:
 
 
 @pytest.mark.slow
-def test_server_without_hello(ask: Ask, enter: Enter) -> None:
-    """If a server is too old for the command `hello`, the probe sends `isMaster`."""
+@pytest.mark.parametrize(
+    "refusal",
+    [
+        error(59, "CommandNotFound", "no such command: 'hello'"),
+        error(115, "CommandNotSupported", "Command Hello not supported prior to authentication"),
+    ],
+    ids=["old MongoDB", "Cosmos DB"],
+)
+def test_server_without_hello(refusal: Document, ask: Ask, enter: Enter) -> None:
+    """The probe starts with `isMaster`, as the driver does, so a server may reject `hello`."""
     server = enter(Member())
-    server.replies["hello"] = error(59, "CommandNotFound", "no such command: 'hello'")
+    server.replies["hello"] = refusal
     assert ask(f"mongodb://{server.address}#role=primary").ready
-    assert server.commands == ["hello", "isMaster", "ping"]
+    assert server.commands == ["isMaster", "ping"]
+    assert server.requests[0] == {"isMaster": 1, "helloOk": True, "$db": "admin"}
     assert writes(client(f"mongodb://{server.address}/"))
 
 
@@ -111,7 +120,7 @@ def test_fewest_connections(three: Three, ask: Ask) -> None:
     three.elect(2)
     assert ask(f"mongodb://{three.places[0]}/#role=primary").ready
     assert [len(node.connections) for node in three.members] == [1, 0, 1]
-    assert three.c.commands == ["hello", "ping"]
+    assert three.c.commands == ["isMaster", "ping"]
 
 
 @pytest.mark.slow
@@ -203,7 +212,7 @@ def test_a_silent_member_leaves_time_for_others(three: Three, ask: Ask) -> None:
     three.a.behaviour = hang
     assert ask(f"{three.url}?replicaSet=rs0#role=primary", timeout=3).ready
     assert [len(node.connections) for node in three.members] == [1, 1, 1]
-    assert [node.commands for node in three.members] == [[], ["hello"], ["hello", "ping"]]
+    assert [node.commands for node in three.members] == [[], ["isMaster"], ["isMaster", "ping"]]
     three.elect(0)
     verdict = ask(f"{three.url}?replicaSet=rs0#role=primary", timeout=1)
     assert verdict.cause == "no-reply"
@@ -234,7 +243,7 @@ def test_a_silent_member_leaves_time_for_others(three: Three, ask: Ask) -> None:
         ({"ok": 0.0}, "protocol"),
     ],
 )
-@pytest.mark.parametrize("command", ["hello", "ping"])
+@pytest.mark.parametrize("command", ["isMaster", "ping"])
 def test_errors(ask: Ask, enter: Enter, reply: Document, cause: str, command: str) -> None:
     """Each error code leads to the right cause, and the verdict contains the code and the
     message."""
@@ -298,7 +307,7 @@ def test_logins_without_scram(guarded: Member, ask: Ask, offered: list[str]) -> 
     verdict = ask(f"mongodb://app:app-secret@{guarded.address}/")
     assert (verdict.ready, verdict.login_unchecked) == (True, True)
     assert all(name in verdict.seen for name in offered)
-    assert guarded.commands == ["hello", "hello", "ping"]
+    assert guarded.commands == ["isMaster", "isMaster", "ping"]
 
 
 def test_logins_that_the_gate_does_not_start(guarded: Member, ask: Ask) -> None:
@@ -321,7 +330,7 @@ def test_login_with_plain(authority: Authority, ask: Ask, enter: Enter) -> None:
     server.replies["saslContinue"] = {"conversationId": 1, "done": True, "payload": b"", "ok": 1.0}
     url = f"mongodb://me:some-secret@{server.address}/?authMechanism=PLAIN&tls=true"
     assert ask(f"{url}#ca={authority.file}").seen.endswith("and accepts the login (PLAIN)")
-    assert server.commands == ["hello", "saslStart", "saslContinue", "ping"]
+    assert server.commands == ["isMaster", "saslStart", "saslContinue", "ping"]
     assert writes(client(url, tlsCAFile=str(authority.file)))
     logins = [request for request in server.requests if "saslStart" in request]
     assert [(sent["$db"], sent["mechanism"], sent["payload"]) for sent in logins] == [
@@ -346,7 +355,7 @@ def test_a_python_without_md5(guarded: Member, ask: Ask) -> None:
     with mock.patch("hashlib.md5", side_effect=ValueError):
         verdict = ask(f"mongodb://app:app-secret@{guarded.address}/?authMechanism=SCRAM-SHA-1")
     assert (verdict.ready, verdict.login_unchecked) == (True, True)
-    assert guarded.commands == ["hello", "hello", "ping"]
+    assert guarded.commands == ["isMaster", "isMaster", "ping"]
 
 
 def test_only_a_secondary_has_that_role(three: Three, ask: Ask) -> None:
@@ -362,7 +371,7 @@ def test_members_that_drivers_ignore(ask: Ask, enter: Enter) -> None:
     assert not ask(f"mongodb://{unlisted.address}#role=primary").ready
     alone = enter(Member(standalone()))
     assert ask(f"mongodb://app:tulip7@{alone.address},127.0.0.1:1").cause == "not-ready"
-    assert alone.commands == ["hello"]
+    assert alone.commands == ["isMaster"]
 
 
 @pytest.mark.parametrize(

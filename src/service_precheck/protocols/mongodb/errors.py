@@ -52,7 +52,7 @@ def explain(error: ServerError, peer: str, source: str, *, uses_scram: bool = Fa
     With `uses_scram`, MongoDB itself checks the password, and locks no account. Otherwise, it may
     pass the password to LDAP, which does.
     """
-    # The probe sends `hello` before it logs in, so the login did not cause this error.
+    # The probe sends the handshake before it logs in, so the login did not cause this error.
     if error.command in ("hello", "isMaster"):
         source = ""
     if error.code == _UNAUTHORIZED:

@@ -1,9 +1,9 @@
 """MongoDB: does a server, or a replica set, serve reads and writes?
 
-See "MongoDB Wire Protocol" (OP_MSG) in MongoDB's documentation, and "Server Discovery And
-Monitoring" in the specifications for MongoDB drivers. The probe sends `hello` to each server. On
-the first suitable server, it also logs in if the target has a user, and sends `ping`. The protocol
-has no message that ends a session, so the probe just closes its connections.
+See "MongoDB Handshake" and "Server Discovery And Monitoring" in the specifications for MongoDB
+drivers. The probe sends the handshake to each server. On the first suitable server, it also logs in
+if the target has a user, and sends `ping`. The protocol has no message that ends a session, so the
+probe just closes its connections.
 
 If the target has credentials, or requires a role, a replica set or a number of members, the probe
 finds members as drivers do. It also connects to the members that the set's configuration lists. A
@@ -41,7 +41,6 @@ MAX_SERVERS = 100
 # Every other member would report these causes, too, so the probe does not try the others. In
 # particular, it must not repeat a refused login on each member.
 _FINAL = (Cause.AUTH_REFUSED, Cause.UNSUPPORTED, Cause.MISSING_OBJECT)
-_COMMAND_NOT_FOUND = 59
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -127,17 +126,11 @@ def _probe_directly(target: Target, attempt: Attempt, member: Member) -> Verdict
 
 def _hello(client: Client, address: HostPort, spec: Spec) -> Member:
     """Return the server's description of itself. Raises NotReady if it is in another set."""
-    request: dict[str, object] = {}
+    # Drivers start with the old name of `hello`. Cosmos DB rejects the new one before the login.
+    request: dict[str, object] = {"isMaster": 1, "helloOk": True}
     if spec.user and not spec.mechanism:
         request["saslSupportedMechs"] = f"{spec.source}.{spec.user}"
-    try:
-        reply = client.run({"hello": 1, **request})
-    except ServerError as error:
-        if error.code != _COMMAND_NOT_FOUND:
-            raise
-        # Old servers know the command `hello` only by the name `isMaster`.
-        reply = client.run({"isMaster": 1, **request})
-    member = Member(client.peer, address, reply)
+    member = Member(client.peer, address, client.run(request))
     if spec.set_name not in ("", member.set_name) and member.kind != Role.UNCONFIGURED:
         seen = f"{member.peer} is {member}, not a member of {spec.set_name}"
         # The other hosts may be members of the set.
