@@ -112,6 +112,22 @@ def test_server_without_hello(refusal: Document, ask: Ask, enter: Enter) -> None
     assert writes(client(f"mongodb://{server.address}/"))
 
 
+def test_behind_a_load_balancer(ask: Ask, enter: Enter) -> None:
+    """An older router behind a load balancer accepts only `hello` with `loadBalanced`.
+
+    The first request of `auto` lacks the URL's parameters, but its refusal does not stop the login.
+    """
+    router = enter(Member(standalone(msg="isdbgrid")))
+    router.replies["isMaster"] = error(354, "LoadBalancerSupportMismatch", "not enabled")
+    router.replies["saslStart"] = error(18, "AuthenticationFailed", "Authentication failed.")
+    assert ask(f"mongodb://{router.address}/?loadBalanced=true").ready
+    assert router.requests[0] == {"hello": 1, "loadBalanced": True, "$db": "admin"}
+    assert ask(f"mongodb://{router.address}/?loadBalanced=false").cause == "unsupported"
+    place = f"{router.address}/?loadBalanced=true"
+    assert ask_with("auto", MONGODB_URI=f"mongodb://{place}").ready
+    assert ask_with("auto", MONGODB_URI=f"mongodb://app:tulip7@{place}").cause == "auth-refused"
+
+
 # -- a set
 
 

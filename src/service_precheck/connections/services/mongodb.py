@@ -15,9 +15,12 @@ from service_precheck.connections.hosts import LOCALHOST, read_host
 from service_precheck.connections.parameters import Parameters
 from service_precheck.core.text import percent_decoded
 
-# The parameters that the probe interprets.
-QUERY = ("authSource", "directConnection", "readPreference", "replicaSet", "srvServiceName")
 # fmt: off
+# The parameters that the probe interprets.
+QUERY = (
+    "authSource", "directConnection", "loadBalanced", "readPreference", "replicaSet",
+    "srvServiceName",
+)
 MECHANISMS = (
     "SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN", "GSSAPI", "MONGODB-AWS", "MONGODB-CR", "MONGODB-OIDC",
     "MONGODB-X509",

@@ -17,8 +17,8 @@ MECHANISM_UNAVAILABLE = 334
 _CAUSES = {
     **dict.fromkeys((1, 91, 94, 11600), Cause.NOT_READY),
     **dict.fromkeys((11, 18, _ATLAS_ERROR), Cause.AUTH_REFUSED),
-    # The server lacks the login mechanism, or requires an API version (requireApiVersion).
-    **dict.fromkeys((MECHANISM_UNAVAILABLE, 498870), Cause.UNSUPPORTED),
+    # The server lacks the login mechanism, or requires `loadBalanced` or an API version.
+    **dict.fromkeys((MECHANISM_UNAVAILABLE, 354, 498870), Cause.UNSUPPORTED),
     **dict.fromkeys((11602, 13436), Cause.STARTING),
     **dict.fromkeys((189, 10107, 13435), Cause.NO_LEADER),
     462: Cause.OVERLOADED,

@@ -73,6 +73,7 @@ class Spec:
         database = percent_decoded(target.path.removeprefix("/")).partition(".")[0]
         default = "$external" if self.mechanism == "PLAIN" else "admin"
         self.source = query.get("authsource") or database or default
+        self.load_balanced = query.get("loadbalanced") == "true"
         # A direct connection ignores the other members of the set, and has no read preference.
         self.direct = query.get("directconnection") == "true" or bool(target[security.UNIX_SOCKET])
         # With credentials, the target requires the same as a driver. Unlike `#role=`, the

@@ -128,6 +128,8 @@ def _hello(client: Client, address: HostPort, spec: Spec) -> Member:
     """Return the server's description of itself. Raises NotReady if it is in another set."""
     # Drivers start with the old name of `hello`. Cosmos DB rejects the new one before the login.
     request: dict[str, object] = {"isMaster": 1, "helloOk": True}
+    if spec.load_balanced:
+        request = {"hello": 1, "loadBalanced": True}
     if spec.user and not spec.mechanism:
         request["saslSupportedMechs"] = f"{spec.source}.{spec.user}"
     member = Member(client.peer, address, client.run(request))
