@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.errors import reports
 from harness.sockets import Behaviour, Connection, Server, answer, close, hang, say
 from service_precheck import reading
@@ -58,12 +58,59 @@ def close_connection(code: int, text: str) -> bytes:
     )
 
 
-def test_amqp_1(ask: Ask) -> None:
-    """A server that speaks only AMQP 1.0 is `unsupported`."""
-    with Server(answer(messages.HEADER, b"AMQP\x00\x01\x00\x00", close)) as server:
+# ActiveMQ Artemis sends this header, which announces SASL.
+AMQP_1 = b"AMQP\x03\x01\x00\x00"
+
+
+@pytest.mark.parametrize("header", [AMQP_1, b"AMQP\x00\x01\x00\x00", b"AMQP\x02\x01\x00\x00"])
+@pytest.mark.parametrize("login", ["", "app@", "app:s3cret-word@"])
+def test_amqp_1(header: bytes, login: str, ask: Ask) -> None:
+    """A broker with only AMQP 1.0 is ready with a warning, and receives no credentials."""
+    with Server(answer(messages.HEADER, header, close)) as server:
+        url = f"amqp://{login}{server.address}"
+        written, found = ask(url), ask_with("auto", AMQP_URL=url)
+    for verdict in (written, found):
+        assert verdict.ready, verdict.seen
+        assert "AMQP 1.0" in verdict.warning
+    assert written.login_unchecked == bool(login)
+    assert {bytes(connection.received) for connection in server.connections} == {messages.HEADER}
+
+
+@pytest.mark.parametrize(
+    "login", [{}, {"AMQP_USERNAME": "app"}, {"AMQP_USERNAME": "app", "AMQP_PASSWORD": "tulip7"}]
+)
+def test_amqp_1_in_separate_variables(login: dict[str, str]) -> None:
+    """`auto` also opens with a warning if it has put the address together."""
+    with Server(answer(messages.HEADER, AMQP_1, close)) as server:
+        verdict = ask_with("auto", AMQP_HOST="127.0.0.1", AMQP_PORT=str(server.port), **login)
+    assert verdict.ready, verdict.seen
+    assert verdict.warning
+
+
+@pytest.mark.parametrize("option", ["#queue=q", "#exchange=e", "#alarms", "#on-auth-refused=fail"])
+def test_amqp_1_with_options(option: str, ask: Ask) -> None:
+    """The header of AMQP 1.0 is not enough for an option that needs a login."""
+    with Server(answer(messages.HEADER, AMQP_1, close)) as server:
+        url = f"amqp://app:s3cret-word@{server.address}"
+        assert ask(url + option).cause == "unsupported"
+        assert ask_with(f"env(AMQP_URL){option}", AMQP_URL=url).cause == "unsupported"
+
+
+@pytest.mark.parametrize(
+    ("header", "version"), [(messages.HEADER, "0.9.1"), (b"AMQP\x01\x01\x00\x0a", "1.0.10")]
+)
+def test_other_headers(header: bytes, version: str, ask: Ask) -> None:
+    """Any other header, such as the echo of our own, is `unsupported`."""
+    with Server(answer(messages.HEADER, header, close)) as server:
         verdict = ask(f"amqp://{server.address}")
     assert verdict.cause == "unsupported"
-    assert "speaks AMQP 1.0.0" in verdict.seen
+    assert f"speaks AMQP {version}" in verdict.seen
+
+
+def test_amqp_1_after_the_start(ask: Ask) -> None:
+    """The header of AMQP 1.0 counts only as the first reply."""
+    with Server(replies_with(start(), AMQP_1)) as server:
+        assert ask(f"amqp://app:s3cret-word@{server.address}").cause == "unsupported"
 
 
 @pytest.mark.slow

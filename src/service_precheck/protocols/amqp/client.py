@@ -42,6 +42,10 @@ class ServerError(Exception):
         return f"{self.code} {printable(self.text, 300)}".rstrip()
 
 
+class _OnlyVersion1(NotReady):
+    """The broker has sent a header of AMQP 1.0."""
+
+
 class Client:
     """Speaks AMQP over a stream, which the caller closes.
 
@@ -53,10 +57,13 @@ class Client:
         self.peer = stream.peer
         self._has_channel = False
 
-    def start(self) -> Broker:
-        """Request AMQP 0-9-1, and return the broker's description of itself."""
+    def start(self) -> Broker | None:
+        """Request AMQP 0-9-1. Return the broker's description, or None if it offers only 1.0."""
         self.stream.write(messages.HEADER)
-        return Broker(self.expect(messages.START)[1])
+        try:
+            return Broker(self.expect(messages.START)[1])
+        except _OnlyVersion1:
+            return None
 
     def log_in(self, broker: Broker, mechanism: str, response: bytes) -> None:
         """Log in with SASL, and agree on the limits of the connection (section 2.2.4)."""
@@ -149,6 +156,8 @@ class Client:
         if head[:4] != b"AMQP":
             return unexpected.explain(self.stream, head, "AMQP", "use amqps://")
         # The server replies with the header of the version that it speaks (section 4.2.2).
-        version = ".".join(map(str, head[5:] + self.stream.read_exactly(1, "its version")))
+        header = head + self.stream.read_exactly(1, "its version")
+        seen = f"{self.peer} speaks AMQP {'.'.join(map(str, header[5:]))}, not 0-9-1"
         hint = port_only("that the broker works or accepts the login")
-        return blocked(Cause.UNSUPPORTED, f"{self.peer} speaks AMQP {version}, not 0-9-1", hint)
+        error = blocked(Cause.UNSUPPORTED, seen, hint)
+        return _OnlyVersion1(error.verdict) if header in messages.HEADERS_1_0 else error

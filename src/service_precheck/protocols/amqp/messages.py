@@ -15,6 +15,8 @@ from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
 
 HEADER = b"AMQP\x00\x00\x09\x01"
+# The headers of AMQP 1.0: plain, before TLS, and before SASL (its sections 2.2, 5.2.1 and 5.3.1).
+HEADERS_1_0 = (b"AMQP\x00\x01\x00\x00", b"AMQP\x02\x01\x00\x00", b"AMQP\x03\x01\x00\x00")
 # RabbitMQ's names for two extensions. With the first, a server reports that it refused a login.
 # With the second, it reports alarms.
 REPORTS_REFUSAL, REPORTS_ALARMS = "authentication_failure_close", "connection.blocked"

@@ -6,7 +6,7 @@ of methods. The probe also uses RabbitMQ's extensions `authentication_failure_cl
 
 Without credentials, the probe reads Connection.Start and disconnects. With credentials, it logs in,
 opens the vhost, sends a passive Declare for each queue and exchange, and ends the connection with
-Connection.Close.
+Connection.Close. A broker with only AMQP 1.0 replies with its header, and receives nothing more.
 
 **Vhosts.** If the path has several parts, and the broker has no vhost with this whole name, the
 probe connects again for the first part. The broker logs each missing vhost as an error, so the next
@@ -114,6 +114,8 @@ def _check(target: Target, client: Client, password: str, vhost: str) -> Verdict
     hint = f"check the port: {name}:// usually uses {port}; if it is right, the broker may be stuck"
     with amending(Cause.NO_REPLY, when=target.port != port, hint=hint):
         broker = client.start()
+    if broker is None:
+        return _verdict_on_version_1(target, client.peer)
     if is_external(target):
         client.log_in(broker, "EXTERNAL", b"")
     elif user and not password:
@@ -149,6 +151,19 @@ def _check(target: Target, client: Client, password: str, vhost: str) -> Verdict
         hint = "free memory or disk space on the node that `rabbitmq-diagnostics alarms` names"
         raise client.stream.keep(NotReady(Verdict(Cause.ALARM, seen, hint, client_may_fix=True)))
     return ready(", ".join([*proofs, "no alarm"]))
+
+
+def _verdict_on_version_1(target: Target, peer: str) -> Verdict:
+    """Return ready with a warning, unless an option needs more than the broker's header."""
+    seen = f"{peer} answers in AMQP 1.0, which the gate does not implement"
+    if target.needs_login:
+        hint = "remove the options that need a login; the gate then checks only that it answers"
+        raise blocked(Cause.UNSUPPORTED, seen, hint)
+    warning = "with AMQP 1.0, the gate checks only that the broker answers, and not the login"
+    verdict = Verdict(None, seen, warning=warning)
+    if target.login_user or is_external(target):
+        return verdict.replace(login_unchecked=True, login_reason=seen)
+    return verdict
 
 
 def _find(client: Client, kind: str, name: str, opened: str) -> str:
