@@ -4,14 +4,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from harness.attempts import Ask, ask_with
+from harness.attempts import Ask, ask_with, single, verdict_on
 from harness.errors import reports
 from harness.sockets import Behaviour, Connection, Server, answer, close, hang, say
 from service_precheck import reading
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
+from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.amqp import errors, messages
 from service_precheck.protocols.amqp.client import ServerError
+from service_precheck.system import clock
 
 
 def start(mechanisms: str = "PLAIN", *capabilities: str) -> bytes:
@@ -196,6 +198,57 @@ def test_broker_without_alarms(ask: Ask) -> None:
         without, with_alarms = ask(text), ask(f"{text}#alarms")
     assert without.seen.endswith("(Warren 1.0) opens vhost / for app")
     assert with_alarms.cause == "unsupported"
+
+
+def lavinmq(code: int, text: str) -> Behaviour:
+    """Return the behaviour of LavinMQ if it closes the channel at the start of a message."""
+    refusal = messages.method(
+        1, messages.CHANNEL_CLOSE, messages.number(code, 2), messages.short(text), bytes(4)
+    )
+    greeting = start("PLAIN", messages.REPORTS_ALARMS)
+    return replies_with(greeting, TUNE, OPEN_OK, CHANNEL_OPEN_OK, refusal + CLOSE_OK)
+
+
+LOW_DISK = lavinmq(406, "PRECONDITION_FAILED - Server low on disk space")
+
+
+def test_user_that_may_not_publish(ask: Ask) -> None:
+    """A consumer needs no permission for the default exchange, unless the target has #alarms."""
+    text = "ACCESS_REFUSED - User 'app' not allowed to publish to exchange ''"
+    with Server(lavinmq(403, text)) as server:
+        url = f"amqp://app:s3cret-word@{server.address}"
+        written, found, alarms = ask(url), ask_with("auto", AMQP_URL=url), ask(f"{url}#alarms")
+    assert written.ready
+    assert not written.read_only
+    assert found.ready
+    assert "no alarm" not in found.seen
+    assert alarms.cause == "unsupported"
+    assert "default exchange" in alarms.hint
+
+
+def test_full_disk_of_lavinmq(ask: Ask) -> None:
+    """LavinMQ reports a full disk by closing the channel. This counts like RabbitMQ's alarm."""
+    with Server(LOW_DISK) as server:
+        url = f"amqp://app:s3cret-word@{server.address}"
+        written, found, alarms = ask(url), ask_with("auto", AMQP_URL=url), ask(f"{url}#alarms")
+    assert written.ready
+    assert written.read_only
+    assert found.cause == "alarm"
+    assert alarms.cause == "alarm"
+
+
+def test_end_of_an_alarm_of_lavinmq() -> None:
+    """LavinMQ does not announce the end of an alarm, so the next attempt connects again."""
+    with Server(LOW_DISK) as server:
+        target = single(f"amqp://app:s3cret-word@{server.address}#alarms", {})
+        attempt = Attempt(clock.monotonic() + 30, Shared())
+        with pytest.raises(NotReady, match="low on disk space"):
+            target.scheme.probe(target, attempt)
+        greeting = start("PLAIN", messages.REPORTS_ALARMS)
+        server.behaviour = replies_with(
+            greeting, TUNE, OPEN_OK, CHANNEL_OPEN_OK, CLOSE_OK, then=close
+        )
+        assert verdict_on(target, attempt).ready
 
 
 @pytest.mark.slow

@@ -21,6 +21,9 @@ RabbitMQ reads nothing from a blocked connection, so it does not notice when the
 It notices only when it fails to send a heartbeat. That is why the probe requests a short heartbeat
 interval. A gate that waits for the end of an alarm keeps using the blocked connection. When the
 alarm ends, the reply to Connection.Close arrives there.
+
+LavinMQ closes the channel instead, first if the user may not publish to the default exchange, and
+otherwise if its disk is full. So a user without that permission cannot find out about an alarm.
 """
 
 from contextlib import suppress
@@ -67,6 +70,7 @@ CLOSE_TIMEOUT_SECONDS = 0.2
 # RabbitMQ logs an error if a connection ends while it closes the channel. That happened once in
 # 2,000 attempts without a pause, and never in 4,000 attempts with a pause of a millisecond.
 LINGER_SECONDS = 0.002
+_LOW_DISK = "low on disk space"
 
 
 class _LastTry:
@@ -145,10 +149,11 @@ def _check(target: Target, client: Client, password: str, vhost: str) -> Verdict
         return Verdict(None, ", ".join(proofs), read_only=bool(alarm))
     if alarm is None:
         seen = f"{opened} but cannot report whether an alarm is active"
-        raise blocked(Cause.UNSUPPORTED, seen, "remove #alarms")
+        hint = "remove #alarms; with LavinMQ, you can instead let the user use the default exchange"
+        raise blocked(Cause.UNSUPPORTED, seen, hint)
     if alarm:
         seen = f"{opened} but blocks publishers: {alarm}"
-        hint = "free memory or disk space on the node that `rabbitmq-diagnostics alarms` names"
+        hint = "free the broker's memory or disk space (RabbitMQ: `rabbitmq-diagnostics alarms`)"
         raise client.stream.keep(NotReady(Verdict(Cause.ALARM, seen, hint, client_may_fix=True)))
     return ready(", ".join([*proofs, "no alarm"]))
 
@@ -198,7 +203,7 @@ def _find(client: Client, kind: str, name: str, opened: str) -> str:
 def _leave(client: Client, broker: Broker) -> str | None:
     """Close the AMQP connection, and return the broker's reason for an alarm.
 
-    Return "" if there is no alarm, and None if the broker does not report alarms.
+    Return "" without an alarm, and None if the broker does not report alarms to this user.
     """
     if messages.REPORTS_ALARMS not in broker.capabilities:
         client.send(CONNECTION_CLOSE)
@@ -208,7 +213,14 @@ def _leave(client: Client, broker: Broker) -> str | None:
     arguments = bytes(2), messages.short(""), messages.short(""), bytes(1)
     publish = messages.method(CHANNEL, messages.PUBLISH, *arguments)
     client.send(publish, messages.content_header(CHANNEL, 1), CONNECTION_CLOSE)
-    method, fields = client.expect(messages.CLOSE_OK, messages.BLOCKED)
+    method, fields = client.expect(messages.CLOSE_OK, messages.BLOCKED, messages.CHANNEL_CLOSE)
+    if method == messages.CHANNEL_CLOSE:
+        refusal = ServerError(fields)
+        if _LOW_DISK in refusal.text:
+            # The reply to Connection.Close stays unread, so `_wait_for_alarm` returns at once.
+            return _LOW_DISK
+        client.expect(messages.CLOSE_OK)
+        return None
     if method == messages.BLOCKED:
         return printable(fields.short(), 200) or "the broker gives no reason"
     client.stream.deadline = min(client.stream.deadline, clock.monotonic() + LINGER_SECONDS)
