@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.errors import reports
 from harness.sockets import Connection, Server
 from service_precheck import reading
@@ -240,6 +240,36 @@ def test_products_and_states(ask: Ask, info: str, expected: str) -> None:
         verdict = ask(f"redis://{server.address}#role=primary")
     assert expected in verdict.seen
     assert verdict.ready is expected.startswith("takes writes")
+
+
+@pytest.mark.parametrize(
+    ("info", "cause"),
+    [
+        ("role:master", None),
+        ("role:master maxmemory:10 used_memory:11 maxmemory_policy:eviction", None),
+        ("role:master maxmemory:10 used_memory:11 maxmemory_policy:noeviction", "alarm"),
+        ("role:slave slave_read_only:1", "read-only"),
+        ("role:replica", "read-only"),
+        ("role:slave slave_read_only:0", None),
+        ("role:active-replica slave_read_only:0", None),
+    ],
+)
+def test_auto_without_the_section_default(info: str, cause: str | None) -> None:
+    """`auto` finds out whether a server takes writes, even if `INFO default` is empty.
+
+    Dragonfly has no such section. Its older replicas report only their role.
+    """
+
+    def behave(connection: Connection) -> None:
+        replies = {
+            client.encode(("PING",)): b"+PONG\r\n",
+            client.encode(("INFO",)): bulk(info.replace(" ", "\r\n")),
+        }
+        while request := connection.read():
+            connection.write(replies.get(request, bulk("")))
+
+    with Server(behave) as server:
+        assert ask_with("auto", REDIS_URL=f"redis://{server.address}").cause == cause
 
 
 def test_endless_redirections(ask: Ask) -> None:

@@ -152,7 +152,8 @@ def check_reported_state(client: Client, *, expects_writes: bool) -> list[str]:
     closed afterwards.
     """
     try:
-        info = _info_if_allowed(client, "default" if expects_writes else "cluster")
+        # Dragonfly returns nothing for `INFO default`.
+        info = _info_if_allowed(client) if expects_writes else _info_if_allowed(client, "cluster")
         # Outside a cluster, CLUSTER INFO would raise the server's error count.
         if info is None or info.text("cluster_enabled") == "1":
             # Any node will do, because clients follow its redirections.
@@ -160,7 +161,7 @@ def check_reported_state(client: Client, *, expects_writes: bool) -> list[str]:
         elif expects_writes and info.role == "primary":
             _check_writes(client, info)
             return ["takes writes"]
-        elif expects_writes and info.text("slave_read_only") == "1":
+        elif expects_writes and _is_read_only_replica(info):
             seen = f"{client.peer} is a replica of {info.upstream}, not a primary"
             raise blocked(Cause.READ_ONLY, seen)
     except ServerError:
@@ -173,9 +174,15 @@ def check_reported_state(client: Client, *, expects_writes: bool) -> list[str]:
     return []
 
 
-def _info_if_allowed(client: Client, section: str) -> Info | None:
+def _is_read_only_replica(info: Info) -> bool:
+    # Older versions of Dragonfly omit this field, and their replicas never take writes.
+    setting = info.text("slave_read_only")
+    return setting == "1" or (info.role == "replica" and not setting)
+
+
+def _info_if_allowed(client: Client, *sections: str) -> Info | None:
     try:
-        return Info(client.text("INFO", section))
+        return Info(client.text("INFO", *sections))
     except ServerError:
         # The common rule -@dangerous forbids INFO, but not CLUSTER INFO.
         return None
