@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from hypothesis import given
 from hypothesis import strategies as st
 
-from harness.attempts import Ask
+from harness.attempts import Ask, ask_with
 from harness.process import Gate
 from harness.sockets import Connection, Server, close, say
 from service_precheck import check
@@ -458,6 +458,59 @@ def test_takes_writes(ask: Ask, changed: dict[bytes, bytes | None], cause: str |
     assert verdict.cause == cause
     if cause == "protocol":
         assert verdict.seen.endswith("does not report whether it is read-only")
+
+
+def tidb(variables: dict[bytes, bytes], privileges: bytes) -> Callable[[Connection], None]:
+    """Return the behaviour of TiDB, which accepts READ WRITE even while it is read-only."""
+    grant = b"GRANT %b ON *.* TO 'app'@'%%'" % privileges
+
+    def behave(connection: Connection) -> None:
+        connection.write(greeting(version=b"8.0.11-TiDB-v8.5.0"))
+        connection.read()
+        connection.write(packet(2, OK))
+        while request := connection.read():
+            reply = packet(1, OK)
+            if b"VARIABLES" in request:
+                reply = shown({k: v for k, v in variables.items() if b"'%b'" % k in request})
+            elif b"SHOW GRANTS" in request:
+                reply = result(1, (b"Grants for User",), bytes((len(grant),)) + grant)
+            elif b"SELECT 1" in request:
+                reply = result(1, (b"1",), b"\x011")
+            connection.write(reply)
+
+    return behave
+
+
+SUPER, RESTRICTED = b"tidb_super_read_only", b"tidb_restricted_read_only"
+# TiDB ignores these variables, and hides them if `tidb_enable_noop_variables` is off.
+IGNORED = dict.fromkeys(WRITES, b"0")
+WRITER = b"BACKUP_ADMIN,RESTRICTED_REPLICA_WRITER_ADMIN"
+
+
+@pytest.mark.parametrize(
+    ("variables", "privileges", "primary", "auto"),
+    [
+        (IGNORED | {SUPER: b"OFF", RESTRICTED: b"OFF"}, b"USAGE", None, None),
+        (IGNORED | {SUPER: b"OFF", b"super_read_only": b"ON"}, b"USAGE", None, None),
+        ({SUPER: b"OFF"}, b"USAGE", None, None),
+        (IGNORED | {SUPER: b"ON"}, b"ALL PRIVILEGES", "read-only", "read-only"),
+        (IGNORED | {RESTRICTED: b"ON"}, b"USAGE", "read-only", "read-only"),
+        (IGNORED | {SUPER: b"ON", RESTRICTED: b"ON"}, WRITER, "read-only", None),
+    ],
+)
+def test_read_only_tidb(
+    ask: Ask,
+    variables: dict[bytes, bytes],
+    privileges: bytes,
+    primary: str | None,
+    auto: str | None,
+) -> None:
+    """Only its own variables make TiDB read-only. `auto` accepts a user that is exempt."""
+    with Server(tidb(variables, privileges)) as server:
+        assert ask(target(server)).ready
+        assert ask(target(server, options="#role=primary")).cause == primary
+        url = f"mysql://app:{PASSWORD}@{server.address}/shop"
+        assert ask_with("auto", DATABASE_URL=url).cause == auto
 
 
 def test_mariadb_without_innodb(ask: Ask) -> None:

@@ -23,6 +23,10 @@ _VARIABLES = (
     *("read_only", "super_read_only", "innodb_read_only", "tx_read_only", "transaction_read_only"),
     *(_RECOVERY, "wsrep_on", "wsrep_provider", "wsrep_reject_queries"),
 )
+# TiDB's read-only modes, and the privilege that exempts a user from both.
+_TIDB = ("tidb_restricted_read_only", "tidb_super_read_only")
+_TIDB_WRITER = "RESTRICTED_REPLICA_WRITER_ADMIN"
+_MAX_GRANTS = 1000
 _GALERA = (
     *("wsrep_cluster_size", "wsrep_cluster_state_uuid", "wsrep_cluster_status"),
     *("wsrep_local_state_comment", "wsrep_ready"),
@@ -35,7 +39,7 @@ def read_variables(server: Client) -> dict[str, str]:
     SHOW omits the variables that a server does not have, whereas SELECT would fail. It returns the
     global value of a variable that has no value in the session.
     """
-    return _show(server, "SESSION VARIABLES", _VARIABLES)
+    return _show(server, "SESSION VARIABLES", _VARIABLES + _TIDB)
 
 
 def check_writable(server: Client, variables: dict[str, str]) -> str:
@@ -45,8 +49,13 @@ def check_writable(server: Client, variables: dict[str, str]) -> str:
     writes. `super_read_only` (only in MySQL) also stops administrators. `innodb_read_only` is on in
     the replicas of Aurora. `transaction_read_only` is read from the session, because `init_connect`
     can set it there. `innodb_force_recovery` prevents writes from level 1 in MySQL, and from level
-    5 in MariaDB.
+    5 in MariaDB. TiDB has its own variables. It ignores those of MySQL, and may hide them.
     """
+    if mode := _tidb_mode(variables):
+        hint = f"turn {mode} off, or use the address of the cluster that takes writes"
+        raise blocked(Cause.READ_ONLY, f"{server.peer} rejects writes: {mode} is on", hint)
+    if any(name in variables for name in _TIDB):
+        return "takes writes"
     old = server.greeting.mariadb or server.greeting.version.startswith("5.")
     names = ["read_only", "innodb_read_only", "tx_read_only" if old else "transaction_read_only"]
     if server.greeting.mariadb:
@@ -85,11 +94,24 @@ def check_user_can_write(server: Client) -> bool:
             seen = f"{server.peer} rejects this user's writes: it is read-only"
             raise blocked(Cause.READ_ONLY, seen) from error
         return False
+    if _tidb_mode(variables) and _is_tidb_writer(server):
+        return True
     # Other products lack some of the variables, and the transaction has already answered this one.
     known = dict.fromkeys(_VARIABLES, "0") | variables
     known["read_only"] = "0"
     check_writable(server, known)
     return True
+
+
+def _tidb_mode(variables: dict[str, str]) -> str:
+    """Return the variable that makes TiDB read-only, or "". TiDB still accepts READ WRITE."""
+    return next((name for name in _TIDB if variables.get(name, "OFF") not in _OFF), "")
+
+
+def _is_tidb_writer(server: Client) -> bool:
+    """Return True if the user or an active role may write to a read-only TiDB."""
+    grants = (grant or "" for row in server.all_rows("SHOW GRANTS", _MAX_GRANTS) for grant in row)
+    return any(_TIDB_WRITER in grant.partition(" ON ")[0] for grant in grants)
 
 
 def check_replication(server: Client, max_lag: float | None) -> str:
