@@ -22,7 +22,7 @@ from harness.cluster.asking import SWAPS, User
 from harness.cluster.helpers import Cluster, Namespace, Object
 from harness.cluster.policy import installed
 from service_precheck.arguments import WAIT_FOR
-from service_precheck.stack.why.reading.requests import KINDS
+from service_precheck.stack.why.fetching.requests import KINDS
 from tests.cluster.progress import gate_has_reported, stages
 from tests.cluster.recorder import IS_RECORDING, record
 from tests.stack.broken import IN_CLUSTER, Broken

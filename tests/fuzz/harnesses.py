@@ -24,7 +24,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.formats import json
-from service_precheck.kubernetes import discovery, kubeconfig
+from service_precheck.kubernetes import kind_lookup, kubeconfig
 from service_precheck.kubernetes.selector import check_selector
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns import config, message
@@ -77,8 +77,8 @@ def _authority() -> Authority:
 
 def _probe(text: str, place: str, script: bytes) -> Verdict:
     """Make an attempt on a target, whose server is at `place`."""
-    discovery._found.clear()
-    discovery._missing.clear()
+    kind_lookup._found.clear()
+    kind_lookup._missing.clear()
     target = reading.parse(_text_at(text, place))
     assert isinstance(target, Target)
     verdict = ask_in_memory(target, script, _authority())

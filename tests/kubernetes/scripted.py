@@ -14,7 +14,7 @@ import pytest
 
 from harness.tls import Authority
 from service_precheck.core.verdict import Verdict
-from service_precheck.kubernetes import discovery, exec_credentials
+from service_precheck.kubernetes import exec_credentials, kind_lookup
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.kube import probe
 from service_precheck.reading import parse
@@ -180,8 +180,8 @@ def _fresh(monkeypatch: pytest.MonkeyPatch) -> None:
     """Forget the custom kinds and plugins of earlier tests, and allow watches without a pause
     between them."""
     monkeypatch.setattr(probe, "MIN_WATCH_INTERVAL_SECONDS", 0.0)
-    monkeypatch.setattr(discovery, "_found", {})
-    monkeypatch.setattr(discovery, "_missing", {})
+    monkeypatch.setattr(kind_lookup, "_found", {})
+    monkeypatch.setattr(kind_lookup, "_missing", {})
     monkeypatch.setattr(exec_credentials, "_plugins", {})
 
 

@@ -117,7 +117,7 @@ assert outcome.result().ready
 
 @pytest.mark.parametrize(
     ("module", "lock"),
-    [("targets.options.json_rules", "_parsing"), ("kubernetes.discovery", "_lock")],
+    [("targets.options.json_rules", "_parsing"), ("kubernetes.kind_lookup", "_lock")],
 )
 def test_a_child_inherits_no_held_lock(module: str, lock: str) -> None:
     """The child's probes do not wait for a thread that exists only in the parent."""

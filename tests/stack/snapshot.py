@@ -20,7 +20,7 @@ from service_precheck.stack.inputs.requests import CustomKinds, Listing, Log, Re
 from service_precheck.stack.model.objects.parsing import BUILT_IN_GROUP
 from service_precheck.stack.why.answer import show
 from service_precheck.stack.why.answer.answer import Answer
-from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.search.search import why
 
 Json = dict[str, Any]

@@ -12,7 +12,7 @@ from service_precheck.arguments import FROM
 from service_precheck.core.errors import NotReady, invalid
 from service_precheck.kubernetes import kinds
 from service_precheck.kubernetes.client import Client
-from service_precheck.kubernetes.discovery import kind_of
+from service_precheck.kubernetes.kind_lookup import kind_of
 from service_precheck.kubernetes.locate import locate
 from service_precheck.kubernetes.rights import WatchRule, rule
 from service_precheck.kubernetes.roles import manifests

@@ -48,7 +48,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     from service_precheck.stack.inputs.api import connected
     from service_precheck.stack.why.answer import show
     from service_precheck.stack.why.answer.answer import Answer, Conclusion
-    from service_precheck.stack.why.reading.cluster import Cluster
+    from service_precheck.stack.why.fetching.cluster import Cluster
     from service_precheck.stack.why.search.everywhere import why_everywhere
     from service_precheck.stack.why.search.search import why
 

@@ -20,30 +20,28 @@ from .settings.placeholders import is_placeholder
 from .settings.prefixes import prefixes_of
 from .settings.values import Settings, shown
 from .tls_doubts.rules import MAX_COMPARED_SETTINGS, server_with_doubt
-from .tls_doubts.same_server import Mention, Mentions
+from .tls_doubts.same_server import ConnectionIndex, Mention
 
 # If more settings name one server, the others do not count for its login.
 MAX_SETTINGS = 20
 
 
 def logins_for(
-    mentions: Mentions, guess: Guess, guesses: list[Guess]
+    index: ConnectionIndex, guess: Guess, guesses: list[Guess]
 ) -> list[tuple[Guess, Server]]:
     """Return the logins to one of the guesses of `auto`: one for each user and database.
 
     Each comes with its share of the guess's settings.
     """
-    may_be_trusted = partial(_may_be_trusted, settings=mentions.index.settings)
-    servers = _logins(mentions, guess, has_login) or _logins(mentions, guess, may_be_trusted)[:1]
+    may_be_trusted = partial(_may_be_trusted, settings=index.settings)
+    servers = _logins(index, guess, has_login) or _logins(index, guess, may_be_trusted)[:1]
     if not servers:
         return []
     neighbours = [other for other in guesses if other != guess and other.places & guess.places]
     doubts = tuple(_conflicts([server.connections[0] for server in servers]))
-    doubts = doubts or tuple(_conflicts_with(neighbours, servers, mentions))[:1]
+    doubts = doubts or tuple(_conflicts_with(neighbours, servers, index))[:1]
     best, *others = sorted(_preferring_strings(servers), key=_rank, reverse=True)
-    if _borrows_password(best.connections[0]) and (
-        neighbours or _has_others(mentions.index, guess)
-    ):
+    if _borrows_password(best.connections[0]) and (neighbours or _has_others(index.servers, guess)):
         doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
     if doubts:
         doubtful = [
@@ -92,14 +90,14 @@ def _may_be_trusted(connection: Connection, settings: Settings) -> bool:
     return is_usable and connection.scheme == "postgresql"
 
 
-def parts_of(mentions: Mentions, url: str, user: str, *, has_password: bool) -> Iterator[str]:
+def parts_of(index: ConnectionIndex, url: str, user: str, *, has_password: bool) -> Iterator[str]:
     """Yield the host variables that add nothing to a login with the string in the setting `url`.
 
     Many charts set `DB_HOST` only to build `DATABASE_URL` from it.
     """
-    strings = [mention for mention in mentions.in_setting(url) if not mention.is_host_variable]
-    for name in mentions.near(strings)[:MAX_COMPARED_SETTINGS]:
-        for host in mentions.in_setting(name):
+    strings = [mention for mention in index.in_setting(url) if not mention.is_host_variable]
+    for name in index.near(strings)[:MAX_COMPARED_SETTINGS]:
+        for host in index.in_setting(name):
             is_same_user = host.connection.user in ("", user)
             has_further_login = has_login(host.connection) and not has_password
             is_part = host.is_host_variable and any(_is_at(host, string) for string in strings)
@@ -117,13 +115,13 @@ def _is_at(host: Mention, string: Mention) -> bool:
 
 
 def _logins(
-    mentions: Mentions, guess: Guess, can_log_in: Callable[[Connection], bool]
+    index: ConnectionIndex, guess: Guess, can_log_in: Callable[[Connection], bool]
 ) -> list[Server]:
     """Return a server for each setting of a guess that has such a connection."""
     servers = []
     for name in guess.settings[:MAX_SETTINGS]:
         with suppress(Skip, UsageError):
-            server = server_with_doubt(mentions, key_named(name))
+            server = server_with_doubt(index, key_named(name))
             at_guess = (_at(guess, connection) for connection in server.connections)
             if connections := [found for found in at_guess if found.hosts and can_log_in(found)]:
                 servers.append(server._replace(addresses=guess.addresses, connections=connections))
@@ -194,10 +192,10 @@ def _conflicts(connections: list[Connection]) -> Iterator[Unsupported]:
 
 
 def _conflicts_with(
-    neighbours: list[Guess], servers: list[Server], mentions: Mentions
+    neighbours: list[Guess], servers: list[Server], index: ConnectionIndex
 ) -> Iterator[Unsupported]:
     """Yield a doubt if a guess that shares a host has another password for the same user."""
-    others = [login for guess in neighbours for login in _logins(mentions, guess, has_login)]
+    others = [login for guess in neighbours for login in _logins(index, guess, has_login)]
     for pair in product(servers, others):
         own, other = (server.connections[0] for server in pair)
         if _user(own) == _user(other):

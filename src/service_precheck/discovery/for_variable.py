@@ -23,7 +23,7 @@ from .settings.names import Key, key_named
 from .settings.values import Settings
 from .settings.words import names_scheme
 from .tls_doubts.rules import server_with_doubt
-from .tls_doubts.same_server import Mentions
+from .tls_doubts.same_server import ConnectionIndex
 
 
 def server_named(
@@ -46,7 +46,7 @@ def server_named(
         if not addresses:
             return _vault(settings, name)
         if not any(map(_is_endpoint, addresses)):
-            return server_with_doubt(Mentions(index, environment), key, is_named=True)
+            return server_with_doubt(ConnectionIndex(index, environment), key, is_named=True)
     return None
 
 

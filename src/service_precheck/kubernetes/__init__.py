@@ -4,6 +4,6 @@
         kind = kind_of("deployment", client)
         client.list(Query(kind, "shop"), print)
 
-`locate` finds the API server as kubectl does, `discovery` finds kinds that do not come with
+`locate` finds the API server as kubectl does, `kind_lookup` finds kinds that do not come with
 Kubernetes, and `rules` judges whether an object is ready.
 """

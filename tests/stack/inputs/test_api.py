@@ -16,7 +16,7 @@ from service_precheck.stack.inputs.api import Api
 from service_precheck.stack.inputs.cluster import read_cluster
 from service_precheck.stack.inputs.requests import CustomKinds, Listing, Log
 from service_precheck.stack.model.objects.pods import Pod
-from service_precheck.stack.why.reading.requests import Requests
+from service_precheck.stack.why.fetching.requests import Requests
 from service_precheck.system import clock
 from tests.stack.snapshot import Replay, Snapshot
 
@@ -169,7 +169,7 @@ def test_a_page_fails(monkeypatch, second_page, message):
     monkeypatch.setattr(
         f"{read_cluster.__module__}.ThreadPoolExecutor", lambda *_: ThreadPoolExecutor(1)
     )
-    monkeypatch.setattr("service_precheck.stack.why.reading.replies.AT_ONCE", 1)
+    monkeypatch.setattr("service_precheck.stack.why.fetching.replies.AT_ONCE", 1)
     for read in (read_cluster, lambda api, name: Requests(api, [name], logs=False)):
         proxy = FakeProxy({PODS: [page("first", **{"continue": TOKEN}), second_page()]})
         with pytest.raises(UsageError, match=message) as raised:

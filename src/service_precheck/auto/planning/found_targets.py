@@ -18,7 +18,7 @@ from service_precheck.discovery.servers.index import ServerIndex
 from service_precheck.discovery.servers.search import REPLACED, Guess, search
 from service_precheck.discovery.settings.names import key_named
 from service_precheck.discovery.settings.values import Settings, shown
-from service_precheck.discovery.tls_doubts.same_server import Mentions
+from service_precheck.discovery.tls_doubts.same_server import ConnectionIndex
 from service_precheck.targets.auto import IGNORE, LOGIN, REQUIRED
 from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
@@ -88,73 +88,75 @@ def discover(
     is_monitor = where.caller is Caller.MONITOR and not auto.has(LOGIN)
     asker = Asker.MONITOR if is_monitor else Asker.AUTO
     settings = Settings(environment, files)
-    mentions = Mentions(ServerIndex(settings), settings.exact)
+    index = ConnectionIndex(ServerIndex(settings), settings.exact)
     own = tuple(node for node in written if not is_auto(node))
-    replaced = {part for node in own for part in replaced_by(node, auto, mentions)}
+    replaced = {part for node in own for part in replaced_by(node, auto, index)}
     targets = [target for node in own for target in leaves(node)]
-    guesses, skipped = search(mentions.index, auto[IGNORE], replaced, pod)
-    for member in [guess for guess in guesses if is_listed(guess, guesses, mentions)]:
+    guesses, skipped = search(index.servers, auto[IGNORE], replaced, pod)
+    for member in [guess for guess in guesses if is_listed(guess, guesses, index)]:
         guesses.remove(member)
         skipped |= dict.fromkeys(map(shown, member.settings), Unneeded(LISTED))
     for guess in [guess for guess in guesses if guess.is_localhost]:
-        if reason := reason_to_skip(
-            guess, where, auto, has_password=_has_password(guess, mentions)
-        ):
+        if reason := reason_to_skip(guess, where, auto, has_password=_has_password(guess, index)):
             guesses.remove(guess)
             skipped |= dict.fromkeys(map(shown, guess.settings), reason)
     nodes = []
     for guess in guesses:
-        logins = logins_for(mentions, guess, guesses) if auto[LOGIN] else []
+        logins = logins_for(index, guess, guesses) if auto[LOGIN] else []
         same = [target for target in targets if not guess.places.isdisjoint(places_of(target))]
         if same and not logins:
             skipped |= dict.fromkeys(map(shown, guess.settings), Replaced(REPLACED))
             continue
         logins = [(share, with_doubt_from(same, server)) for share, server in logins]
         users = {server.connections[0].user for _, server in logins}
-        absences = tuple(_absences(guess, mentions, where, skipped))
-        for share, node in _built(guess, logins, auto, mentions, asker):
+        absences = tuple(_absences(guess, index, where, skipped))
+        for share, node in _built(guess, logins, auto, index, asker):
             login = _Login(share, writes_to(share, settings.values), users, absences)
             found = map_leaves(node, partial(_found, login=login, auto=auto, caller=where.caller))
             nodes.append(found.replace(given=found.given + _options(auto)))
     names = {name for name, reason in skipped.items() if isinstance(reason, Replaced)}
     if names and not auto[OPTIONAL]:
-        all_guesses = search(mentions.index, auto[IGNORE], (), pod).guesses
-        own = keeping_writes(own, all_guesses, names, auto, mentions)
+        all_guesses = search(index.servers, auto[IGNORE], (), pod).guesses
+        own = keeping_writes(own, all_guesses, names, auto, index)
     return Discovery(tuple(nodes), skipped, settings.service_links, own)
 
 
-def _has_password(guess: Guess, mentions: Mentions) -> bool:
+def _has_password(guess: Guess, index: ConnectionIndex) -> bool:
     """Return True if the settings have a password for a server, even if the gate cannot use it."""
-    names, settings = guess.settings[:MAX_SETTINGS], mentions.index.settings
+    names, settings = guess.settings[:MAX_SETTINGS], index.settings
     prefixes = {prefix for name in names for prefix in key_named(name).connections}
     related = (other for prefix in prefixes for other in settings.starting_with(prefix))
     # Laravel writes `null` for none.
     if {settings.values[name] for name in related if is_probably_secret(name)} - {"", "null"}:
         return True
-    found = (mention.connection for name in names for mention in mentions.in_setting(name))
+    found = (mention.connection for name in names for mention in index.in_setting(name))
     return any(has_login(own) and not own.sources.empty_password for own in found)
 
 
 def _absences(
-    guess: Guess, mentions: Mentions, where: Surroundings, skipped: dict[str, Skip]
+    guess: Guess, index: ConnectionIndex, where: Surroundings, skipped: dict[str, Skip]
 ) -> Iterator[Waiver]:
     """Yield the waivers for a server that never exists."""
     if guess.is_localhost and where.runtime is Runtime.POD:
         yield one_minute.started_later()
-    if not _has_password(guess, mentions):
+    if not _has_password(guess, index):
         has_local = any(isinstance(reason, Local) for reason in skipped.values())
         yield one_minute.leftover(is_localhost=guess.is_localhost, has_local_server=has_local)
 
 
 def _built(
-    guess: Guess, logins: list[tuple[Guess, Server]], auto: Target, mentions: Mentions, asker: Asker
+    guess: Guess,
+    logins: list[tuple[Guess, Server]],
+    auto: Target,
+    index: ConnectionIndex,
+    asker: Asker,
 ) -> list[tuple[Guess, Node]]:
     """Return the nodes for one server, each with its share of the settings."""
     if not auto[LOGIN]:
         return [(guess, login_targets.without_login(guess.addresses, warnings.NOT_REQUESTED))]
     if not logins:
-        return [(guess, _without_password(guess, mentions))]
-    settings = mentions.index.settings
+        return [(guess, _without_password(guess, index))]
+    settings = index.settings
     builder = Builder(Variables(settings.variables, files=settings.files), probed=True)
     validate = partial(builder.checked, template=TargetTemplate("", Phrase(), ()), is_found=True)
     nodes, spared = [], []
@@ -174,11 +176,11 @@ def _built(
     return nodes or spared[:1]
 
 
-def _without_password(guess: Guess, mentions: Mentions) -> Node:
+def _without_password(guess: Guess, index: ConnectionIndex) -> Node:
     """Return the targets for a server to which the settings have no login."""
-    setting, settings = guess.settings[0], mentions.index.settings
+    setting, settings = guess.settings[0], index.settings
     try:
-        server = mentions.server_in(key_named(setting))
+        server = index.server_in(key_named(setting))
     except Skip, UsageError:
         no_login = warnings.unreadable(setting, settings.values[setting])
         return login_targets.without_login(guess.addresses, no_login)

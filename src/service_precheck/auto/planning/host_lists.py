@@ -2,19 +2,19 @@
 
 from service_precheck.discovery.for_auto import MAX_SETTINGS
 from service_precheck.discovery.servers.search import Guess
-from service_precheck.discovery.tls_doubts.same_server import Mentions
+from service_precheck.discovery.tls_doubts.same_server import ConnectionIndex
 
 from .writers import marks_replica
 
 LISTED = "another setting lists this host among its alternatives"
 
 
-def is_listed(guess: Guess, guesses: list[Guess], mentions: Mentions) -> bool:
+def is_listed(guess: Guess, guesses: list[Guess], index: ConnectionIndex) -> bool:
     """Return True for `DB_HOST=a` beside `DB_URL=postgres://a,b`, which outlasts a failover."""
-    values = mentions.index.settings.values
+    values = index.settings.values
     lists = (other for other in guesses if _is_member(guess, other))
     has_url = any("://" in values[name] for name in guess.settings)
-    return not has_url and any(_has_same_use(guess, other, mentions) for other in lists)
+    return not has_url and any(_has_same_use(guess, other, index) for other in lists)
 
 
 def _is_member(guess: Guess, other: Guess) -> bool:
@@ -23,15 +23,15 @@ def _is_member(guess: Guess, other: Guess) -> bool:
     return guess.places < other.places
 
 
-def _has_same_use(member: Guess, other: Guess, mentions: Mentions) -> bool:
+def _has_same_use(member: Guess, other: Guess, index: ConnectionIndex) -> bool:
     """Return False if the list is for another user, or if only its name marks a replica."""
-    own_users, other_users = users_of(member, mentions), users_of(other, mentions)
+    own_users, other_users = users_of(member, index), users_of(other, index)
     if own_users and other_users and own_users.isdisjoint(other_users):
         return False
     return all(map(marks_replica, member.settings)) or not all(map(marks_replica, other.settings))
 
 
-def users_of(guess: Guess, mentions: Mentions) -> set[str]:
+def users_of(guess: Guess, index: ConnectionIndex) -> set[str]:
     """Return the users that the settings have for a server."""
     names = guess.settings[:MAX_SETTINGS]
-    return {found.connection.user for name in names for found in mentions.in_setting(name)} - {""}
+    return {found.connection.user for name in names for found in index.in_setting(name)} - {""}

@@ -11,7 +11,7 @@ from service_precheck.auto.probes.procedure import plan_of, with_plan
 from service_precheck.core.causes import Cause
 from service_precheck.discovery.servers.search import Guess
 from service_precheck.discovery.settings.values import shown
-from service_precheck.discovery.tls_doubts.same_server import Mentions
+from service_precheck.discovery.tls_doubts.same_server import ConnectionIndex
 from service_precheck.targets.auto import REQUIRED
 from service_precheck.targets.common_options import TIMEOUT
 from service_precheck.targets.groups import GroupKind, Node, leaves
@@ -31,7 +31,7 @@ def keeping_writes(
     guesses: Sequence[Guess],
     replaced: Collection[str],
     auto: Target,
-    mentions: Mentions,
+    index: ConnectionIndex,
 ) -> tuple[Node, ...]:
     """Return the written targets with the question of the guesses whose settings are `replaced`."""
     dropping = [leaf for node in written for leaf in leaves(node) if _drops_question(leaf)]
@@ -46,7 +46,7 @@ def keeping_writes(
             return node
         same = (guess for guess in guesses if _has_same_server(node, alternatives, guess))
         for guess in same:
-            if heir := _inheriting(node, guess, replaced, auto, mentions):
+            if heir := _inheriting(node, guess, replaced, auto, index):
                 return heir
         return node
 
@@ -82,13 +82,13 @@ def _has_same_server(target: Target, alternatives: Node, guess: Guess) -> bool:
 
 
 def _inheriting(
-    target: Target, guess: Guess, replaced: Collection[str], auto: Target, mentions: Mentions
+    target: Target, guess: Guess, replaced: Collection[str], auto: Target, index: ConnectionIndex
 ) -> Target | None:
     """Return a target with the question of a guess for its server, or None if that has none."""
     names = [name for name in guess.settings if shown(name) in replaced]
     if setting := _setting(target):
         names = [name for name in names if shown(name) == setting]
-    writes = writes_to(guess._replace(settings=tuple(names)), mentions.index.settings.values)
+    writes = writes_to(guess._replace(settings=tuple(names)), index.settings.values)
     if writes is Writes.NO:
         return None
     waivers = () if auto[REQUIRED] else tuple(one_minute.of_writes(writes, auto[TIMEOUT]))
@@ -96,5 +96,5 @@ def _inheriting(
     if any(Cause.READ_ONLY in waiver.causes for waiver in waivers):
         # The user's own options allow no exception.
         plan = plan._replace(steps=(*plan.steps, Step.CHECK_REST))
-    target = taking_writes(target, users_of(guess, mentions))
+    target = taking_writes(target, users_of(guess, index))
     return with_plan(target, plan).replace(waivers=waivers + target.waivers)

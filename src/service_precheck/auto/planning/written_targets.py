@@ -7,7 +7,7 @@ from service_precheck.discovery.for_auto import parts_of
 from service_precheck.discovery.logins.connection import Server
 from service_precheck.discovery.servers.addresses import Place
 from service_precheck.discovery.settings.values import shown
-from service_precheck.discovery.tls_doubts.same_server import Mentions
+from service_precheck.discovery.tls_doubts.same_server import ConnectionIndex
 from service_precheck.net.addresses import one_spelling
 from service_precheck.targets.auto import LOGIN
 from service_precheck.targets.common_options import OPTIONAL
@@ -16,7 +16,7 @@ from service_precheck.targets.options.security import INSECURE, VERIFY_CA, wants
 from service_precheck.targets.target import Target
 
 
-def replaced_by(node: Node, auto: Target, mentions: Mentions) -> Iterator[Place | str]:
+def replaced_by(node: Node, auto: Target, index: ConnectionIndex) -> Iterator[Place | str]:
     """Yield the servers or the settings that a written target takes away, even with a login.
 
     A target without credentials never replaces a login, unless it says that the application may
@@ -27,7 +27,7 @@ def replaced_by(node: Node, auto: Target, mentions: Mentions) -> Iterator[Place 
         if auto[LOGIN] and target.settings:
             # Other settings may name further users or databases on the same server.
             names, has_password = target.settings, target.has_password()
-            parts = parts_of(mentions, names[0], target.login_user, has_password=has_password)
+            parts = parts_of(index, names[0], target.login_user, has_password=has_password)
             yield from (*names, *map(shown, parts))
         elif target.has_credentials() or target in dispensable:
             yield from places_of(target)

@@ -4,7 +4,7 @@ An application often describes one server twice, as in `DB_HOST` and `DATABASE_U
 name the same server if host and port agree. A host variable may lack the port and the domain of the
 URL that is built from it, so for it, the kind of server and the host's first label suffice.
 
-`Mentions` covers all settings, before `#ignore=` or a written target removes any. It reads a
+`ConnectionIndex` covers all settings, before `#ignore=` or a written target removes any. It reads a
 setting's connections only on request, and only once.
 """
 
@@ -54,20 +54,23 @@ class Mention(NamedTuple):
         return is_similar and (self.is_host_variable or other.is_host_variable)
 
 
-class Mentions:
+class ConnectionIndex:
     """The connections in all settings of an application. `environment` has libpq's variables."""
 
-    def __init__(self, index: ServerIndex, environment: Mapping[str, str]) -> None:
-        self.index = index
-        self._values = index.settings.values
+    def __init__(self, servers: ServerIndex, environment: Mapping[str, str]) -> None:
+        self.servers = servers
+        self.settings = servers.settings
+        self._values = servers.settings.values
         self.environment = environment
         self._servers: dict[Key, Server] = {}
-        self._with_variants: dict[Variant, Mentions] = {}
+        self._with_variants: dict[Variant, ConnectionIndex] = {}
 
     def server_in(self, key: Key) -> Server:
         """Return a server with the doubt from its own partners. Raises UsageError and Skip."""
         if key not in self._servers:
-            server = with_parameters(self.index, key, server_in(self.index, key, self.environment))
+            server = with_parameters(
+                self.servers, key, server_in(self.servers, key, self.environment)
+            )
             tls_doubt = server.tls_doubt or self._hint(key, server)
             self._servers[key] = server._replace(tls_doubt=tls_doubt)
         return self._servers[key]
@@ -86,7 +89,7 @@ class Mentions:
 
     def in_setting(self, name: str) -> list[Mention]:
         """Return the mentions in any setting, or none if it has no address."""
-        addresses = self.index.readable(name) if name in self._values else []
+        addresses = self.servers.readable(name) if name in self._values else []
         if not addresses:
             return []
         try:
@@ -107,7 +110,7 @@ class Mentions:
     def _hint(self, key: Key, server: Server) -> str:
         """Return a doubt if a partner makes sense only with TLS, which a connection lacks."""
         for connection in server.connections:
-            found = tls.settings_of(self.index.settings, key, is_string=not connection.is_inferred)
+            found = tls.settings_of(self.settings, key, is_string=not connection.is_inferred)
             if hints := tls.interpret(found, connection.demands.tls).hints:
                 return f"{shown(hints[0])} may turn TLS on for this server"
         return ""
@@ -115,26 +118,26 @@ class Mentions:
     @cached_property
     def variants(self) -> list[Variant]:
         """The further settings that the application may apply."""
-        return list(variants_in(self.index.settings))
+        return list(variants_in(self.settings))
 
-    def with_variant(self, variant: Variant) -> Mentions:
+    def with_variant(self, variant: Variant) -> ConnectionIndex:
         """Return the connections of an application that applies a variant."""
         if variant not in self._with_variants:
-            settings = applied(variant, self.index)
+            settings = applied(variant, self.servers)
             environment = {**self.environment, **variant.values}
-            self._with_variants[variant] = Mentions(ServerIndex(settings), environment)
+            self._with_variants[variant] = ConnectionIndex(ServerIndex(settings), environment)
         return self._with_variants[variant]
 
     @cached_property
     def tls_demands(self) -> list[TlsDemand]:
         """The settings that may demand TLS, whatever their prefixes are."""
-        return tls_demands_in(self.index)
+        return tls_demands_in(self.servers)
 
     @cached_property
     def _by_label(self) -> defaultdict[str, list[str]]:
         names = defaultdict(list)
         for name in sorted(self._values):
-            for label in {first_label(host) for host, _ in self.index.places(name)}:
+            for label in {first_label(host) for host, _ in self.servers.places(name)}:
                 names[label].append(name)
         return names
 
@@ -144,7 +147,7 @@ class Mentions:
         for key in map(key_named, self._values):
             # `DB_SSL_HOST` is only the name in a certificate.
             is_address = key.is_address and not tls.is_about_tls(key.words)
-            if is_address or self.index.readable(key.name):
+            if is_address or self.servers.readable(key.name):
                 names[prefixes_of(key).shared].append(key.name)
         return names
 

@@ -23,7 +23,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import rights
 from service_precheck.kubernetes.access import Access
 from service_precheck.kubernetes.client import MAX_OBJECTS, Client, Gone
-from service_precheck.kubernetes.discovery import forget, kind_of, missing_kind
+from service_precheck.kubernetes.kind_lookup import forget, kind_of, missing_kind
 from service_precheck.kubernetes.kinds import is_always_served
 from service_precheck.kubernetes.locate import locate, requirements
 from service_precheck.kubernetes.objects import part, text

@@ -12,9 +12,9 @@ from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Outlook
 from service_precheck.stack.why.answer.steps import Diagnosis, Subject
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import containers_of
 from service_precheck.stack.why.pods.explainer import MOMENT
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import containers_of
 
 from .decision import Evidence, Suspect
 from .look import Look

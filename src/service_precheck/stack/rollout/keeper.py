@@ -10,8 +10,8 @@ from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import is_job
-from service_precheck.stack.why.reading.containers import containers_of
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.containers import containers_of
+from service_precheck.stack.why.fetching.requests import only
 
 _ENDS = (
     *("Completed", "BackoffLimitExceeded", "DeadlineExceeded", "PodFailurePolicy"),

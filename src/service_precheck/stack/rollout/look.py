@@ -11,8 +11,8 @@ from service_precheck.stack.why.answer.answer import Answer, Explanation
 from service_precheck.stack.why.answer.headline import ROUTES
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Named
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import only
 from service_precheck.stack.why.search.search import about_workloads
 from service_precheck.stack.why.search.walk import only_broken
 

@@ -15,8 +15,8 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, is_job
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import only
 from service_precheck.stack.why.search.walk import Walk, find_causes
 
 from .followed import exemptions, reason_to_ignore

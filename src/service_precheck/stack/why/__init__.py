@@ -15,6 +15,6 @@ Each folder imports only those below it.
 | `producers` | why Flux, Helm, Argo CD or an operator has not brought its objects up |
 | `pods` | why a pod cannot start, crashes, or is not ready |
 | `logs` | which lines of a program's log are worth quoting |
-| `reading` | what we have read so far, and the states of these objects |
+| `fetching` | what we have read so far, and the states of these objects |
 | `answer` | the result, and how to show it as text, JSON or a diagram |
 """

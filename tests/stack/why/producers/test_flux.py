@@ -9,7 +9,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.reading.requests import FLUX_KINDS
+from service_precheck.stack.why.fetching.requests import FLUX_KINDS
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import Fault, Words, ask, causes, expect
 from tests.stack.why.releases import REJECTED, add, apply, chain, kustomization, report

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from service_precheck.stack.why.reading.replies import SPARE_LOGS
+from service_precheck.stack.why.fetching.replies import SPARE_LOGS
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import ask, expect
 from tests.stack.why.situations import API_FAILS_ITS_PROBE, many

@@ -4,7 +4,7 @@ import pytest
 
 from service_precheck.cli import why
 from service_precheck.stack.inputs.requests import Reply
-from service_precheck.stack.why.reading.requests import FLUX_KINDS, MAX_NAMESPACES
+from service_precheck.stack.why.fetching.requests import FLUX_KINDS, MAX_NAMESPACES
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import causes
 from tests.stack.why.releases import add, apply, kustomization

@@ -12,8 +12,8 @@ from service_precheck.stack.rollout.followed import reason_to_ignore
 from service_precheck.stack.rollout.keeper import end_in, job_events
 from service_precheck.stack.rollout.release import Member, Release
 from service_precheck.stack.rollout.versions import absent, start_of
-from service_precheck.stack.why.reading.containers import controller_kind
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.containers import controller_kind
+from service_precheck.stack.why.fetching.requests import only
 
 KINDS = ("deployment", "statefulset", "daemonset", "job")
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.rollout.holds import Hold
 from service_precheck.stack.why.answer.steps import Diagnosis, Step
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.producers.reports import report
-from service_precheck.stack.why.reading.cluster import Cluster
 
 from .status import State, Status
 

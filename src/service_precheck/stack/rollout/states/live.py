@@ -6,8 +6,8 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.stack.model.producers.producer import PRODUCER_KINDS
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import ROUTER_KINDS
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import ROUTER_KINDS
 
 
 def listing_for(item: Reference) -> Listing:

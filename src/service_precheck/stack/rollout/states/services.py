@@ -11,9 +11,9 @@ from service_precheck.stack.model.routing.selectors import services_of, unmatche
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is_job
+from service_precheck.stack.why.fetching.containers import should_be_up
+from service_precheck.stack.why.fetching.requests import only
 from service_precheck.stack.why.producers.reports import quote_message
-from service_precheck.stack.why.reading.containers import should_be_up
-from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.traffic import inbound, routers, services
 
 from .status import Scene, State, Status, up

@@ -10,8 +10,8 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Named, Step, Subject
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.pods.explainer import MOMENT
-from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.search.walk import Walk
 
 

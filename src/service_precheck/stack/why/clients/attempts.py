@@ -14,7 +14,7 @@ from service_precheck.stack.model.routing.lookups import (
 from service_precheck.stack.model.routing.route import Route
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis, Edit
-from service_precheck.stack.why.reading.destinations import ready_pods_in, service_in
+from service_precheck.stack.why.fetching.destinations import ready_pods_in, service_in
 
 from .causes import NO_DNS, has_resolved
 from .network import no_dns_server

@@ -6,7 +6,7 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.route import Route
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis
-from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.fetching.cluster import Cluster
 
 
 def no_dns_server(cluster: Cluster, client: Pod) -> Diagnosis:

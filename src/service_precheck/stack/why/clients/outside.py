@@ -11,8 +11,8 @@ from service_precheck.stack.model.routing.lookups import host_alias
 from service_precheck.stack.model.routing.route import Destination
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.destinations import Unreadable, service_in
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.destinations import Unreadable, service_in
 from service_precheck.stack.why.traffic.missing import no_service
 
 from .causes import has_resolved, meaning

@@ -9,18 +9,18 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.route import Route
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis, Edit, Subject, editable
-from service_precheck.stack.why.logs.quotes import fails_to_connect
-from service_precheck.stack.why.pods import settings
-from service_precheck.stack.why.pods.explainer import ASK_AGAIN
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import (
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import (
     LiveContainer,
     container_at,
     main_containers,
     passes_probe_on,
     reachable_since,
 )
-from service_precheck.stack.why.reading.destinations import ready_pods_in
+from service_precheck.stack.why.fetching.destinations import ready_pods_in
+from service_precheck.stack.why.logs.quotes import fails_to_connect
+from service_precheck.stack.why.pods import settings
+from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from service_precheck.stack.why.traffic.ports import has_readiness_probe, not_listening, wrong_port
 from service_precheck.stack.why.traffic.services import has_only_replicas
 from service_precheck.targets.options.readiness import MIN

@@ -8,8 +8,8 @@ from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.model.containers.gates import gate
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, is_job
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import LiveContainer
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import LiveContainer
 from service_precheck.targets.groups import Group, GroupKind, Node
 from service_precheck.targets.target import Target
 

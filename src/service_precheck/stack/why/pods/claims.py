@@ -9,7 +9,7 @@ from service_precheck.stack.model.objects.pods import Claim
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
-from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.fetching.cluster import Cluster
 
 from .explainer import STUCK
 

@@ -9,10 +9,10 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Step
 from service_precheck.stack.why.answer.words import times
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import LiveContainer, ProbeKind, containers_of
+from service_precheck.stack.why.fetching.destinations import place_in
 from service_precheck.stack.why.logs.quotes import errors_in, log_excerpt
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind, containers_of
-from service_precheck.stack.why.reading.destinations import place_in
 
 from .explainer import NO_COMMAND, WRONG_PROBE, ContainerExplainer, refused_port
 

@@ -11,7 +11,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
-from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.fetching.cluster import Cluster
 
 _WORDS = {"persistentvolumeclaim": "PVC", "serviceaccount": "service account"}
 _NOT_FOUND = re.compile(

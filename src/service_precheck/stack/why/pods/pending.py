@@ -11,7 +11,7 @@ from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, editable
-from service_precheck.stack.why.reading.containers import LiveContainer, containers_of
+from service_precheck.stack.why.fetching.containers import LiveContainer, containers_of
 from service_precheck.targets.app_image import APP_IMAGE
 
 from . import pull_errors

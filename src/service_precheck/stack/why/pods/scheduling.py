@@ -11,8 +11,8 @@ from service_precheck.stack.model.routing.selectors import as_selector
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import only
 
 from .claims import last_report, unbound
 from .explainer import MOMENT, Explainer

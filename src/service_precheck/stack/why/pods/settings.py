@@ -9,8 +9,8 @@ from service_precheck.stack.model.api.sources import Source, SourceKind
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Advice, Edit
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import LiveContainer
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import LiveContainer
 
 
 def of_variables(specs: Iterable[Container], *kinds: SourceKind) -> list[str]:

@@ -10,9 +10,9 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, runs_once
 from service_precheck.stack.why.answer.words import first_few
+from service_precheck.stack.why.fetching.containers import LiveContainer, ProbeKind, main_containers
+from service_precheck.stack.why.fetching.destinations import place_in
 from service_precheck.stack.why.logs.quotes import log_excerpt
-from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind, main_containers
-from service_precheck.stack.why.reading.destinations import place_in
 from service_precheck.targets.target import Target
 
 from .explainer import (

@@ -2,7 +2,7 @@
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind
-from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.fetching.cluster import Cluster
 
 
 def is_gone(cluster: Cluster, member: Reference) -> bool:

@@ -14,9 +14,9 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject
 from service_precheck.stack.why.answer.words import MAX_NAMES, first_few
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import should_be_up
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import should_be_up
+from service_precheck.stack.why.fetching.requests import only
 
 from .absence import is_gone
 from .reports import PATIENCE, report

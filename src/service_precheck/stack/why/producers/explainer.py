@@ -9,9 +9,9 @@ from service_precheck.stack.model.objects.operators.applications import Applicat
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Named, Step, Subject
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.producers import GitOpsObject
 from service_precheck.stack.why.producers.flux.overview import Flux
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.producers import GitOpsObject
 
 from . import argo_cd, operators
 from .products import cautious_advice, to_producer, with_advice

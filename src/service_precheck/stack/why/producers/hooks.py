@@ -14,8 +14,8 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import only
 
 from .reports import describe_with_group
 

@@ -14,8 +14,8 @@ from service_precheck.stack.model.objects.operators.secret_producers import (
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis
 from service_precheck.stack.why.answer.words import first_few
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.pods.explainer import STUCK
-from service_precheck.stack.why.reading.cluster import Cluster
 
 from .reports import PATIENCE, describe_with_group, quote_message
 

@@ -30,10 +30,10 @@ from service_precheck.stack.why.answer.steps import (
     Step,
     Subject,
 )
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import should_be_up
-from service_precheck.stack.why.reading.producers import GitOpsObject
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import should_be_up
+from service_precheck.stack.why.fetching.producers import GitOpsObject
+from service_precheck.stack.why.fetching.requests import only
 
 from . import argo_cd
 from .operator_status import diagnose, fencing, is_switched_off, reports_failure, state_of

@@ -9,8 +9,8 @@ from service_precheck.stack.model.producers.producer import kinds_for
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, Subject
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
-from service_precheck.stack.why.reading.cluster import Cluster
 
 from . import argo_cd, operators
 from .reports import describe_with_group

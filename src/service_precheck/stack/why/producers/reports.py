@@ -7,7 +7,7 @@ from service_precheck.stack.model.objects.operators.applications import Applicat
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH
-from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.fetching.cluster import Cluster
 
 # For this many seconds, a controller that reports work in progress counts as merely slow.
 PATIENCE = 600

@@ -16,9 +16,9 @@ from service_precheck.stack.model.objects.routers import Ingress
 from service_precheck.stack.model.objects.templates import custom_owner_kind
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import BlindSpot
-from service_precheck.stack.why.reading import releases
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import APPLICATIONS, KINDS
+from service_precheck.stack.why.fetching import releases
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import APPLICATIONS, KINDS
 
 from .question import Topic
 

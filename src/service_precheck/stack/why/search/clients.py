@@ -5,7 +5,7 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.steps import is_job
-from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.traffic import inbound, routers
 
 from .question import Topic

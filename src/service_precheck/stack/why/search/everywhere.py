@@ -16,8 +16,8 @@ from service_precheck.stack.inputs.requests import Listing, Source
 from service_precheck.stack.inputs.whole_cluster import WholeCluster
 from service_precheck.stack.why.answer.answer import Answer, Explanation
 from service_precheck.stack.why.answer.words import first_few
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import GITOPS_KINDS, KINDS
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import GITOPS_KINDS, KINDS
 
 from .search import about_namespace
 from .walk import only_broken

@@ -14,7 +14,7 @@ from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Named, Step, Subject
 from service_precheck.stack.why.answer.words import first_few
-from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.fetching.cluster import Cluster
 
 from .cycles import cycles
 

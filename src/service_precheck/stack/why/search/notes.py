@@ -25,6 +25,13 @@ from service_precheck.stack.model.objects.routers import GatewayRoute, Ingress, 
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH, times
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import (
+    STABLE_SECONDS,
+    LiveContainer,
+    containers_of,
+)
+from service_precheck.stack.why.fetching.requests import only
 from service_precheck.stack.why.logs.quotes import (
     fails_to_connect,
     last_message,
@@ -32,13 +39,6 @@ from service_precheck.stack.why.logs.quotes import (
     without_objects,
 )
 from service_precheck.stack.why.producers import operators
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import (
-    STABLE_SECONDS,
-    LiveContainer,
-    containers_of,
-)
-from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.traffic import routers, services
 from service_precheck.stack.why.waits import calls
 from service_precheck.stack.why.waits.programs import RECENT_SECONDS

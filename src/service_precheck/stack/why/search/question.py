@@ -12,19 +12,19 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.workload_kinds import workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import is_job
-from service_precheck.stack.why.producers import operators
-from service_precheck.stack.why.producers.argo_cd import applications_for
-from service_precheck.stack.why.producers.explainer import ProducerExplainer
-from service_precheck.stack.why.reading import releases
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import should_be_up
-from service_precheck.stack.why.reading.requests import (
+from service_precheck.stack.why.fetching import releases
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import should_be_up
+from service_precheck.stack.why.fetching.requests import (
     GITOPS_KINDS,
     KINDS,
     LISTED_WORKLOADS,
     ROUTER_KINDS,
     only,
 )
+from service_precheck.stack.why.producers import operators
+from service_precheck.stack.why.producers.argo_cd import applications_for
+from service_precheck.stack.why.producers.explainer import ProducerExplainer
 
 # Several workloads or pods; or one Service, Ingress, release or object of an operator.
 # A mere reference is an object that a GitOps object may have failed to create.

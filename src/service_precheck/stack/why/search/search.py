@@ -16,10 +16,10 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Answer, Explanation
 from service_precheck.stack.why.answer.steps import Named, is_job
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import only
 from service_precheck.stack.why.producers import argo_cd
 from service_precheck.stack.why.producers.explainer import ProducerExplainer
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import only
 
 from . import notes
 from .blind_spots import blind_spots

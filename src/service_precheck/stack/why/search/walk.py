@@ -11,10 +11,10 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.producers import argo_cd, operators
 from service_precheck.stack.why.producers.explainer import ProducerExplainer
 from service_precheck.stack.why.producers.flux.members import applied_workloads
-from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.traffic import inbound, routers
 from service_precheck.stack.why.waits import calls
 from service_precheck.stack.why.workloads.workload import workload_steps

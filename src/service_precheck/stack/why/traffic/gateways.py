@@ -9,9 +9,9 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.routers import Attachment, GatewayRoute
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subject
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN, STUCK
 from service_precheck.stack.why.producers.reports import quote_message
-from service_precheck.stack.why.reading.cluster import Cluster
 
 _ADVICE = {
     "NotAllowedByListeners": "then allow this route in the gateway's allowedRoutes",

@@ -9,9 +9,9 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selects, selects_a_role
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Blockers, Diagnosis, Step, Subject
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import UNLISTED_KINDS, only
 from service_precheck.stack.why.producers.reports import quote_message
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import UNLISTED_KINDS, only
 
 from . import routers, services
 from .ports import dead_end_cause, stray_pods

@@ -17,9 +17,9 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, is_job
 from service_precheck.stack.why.answer.words import first_few
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.pods.settings import edit_name
 from service_precheck.stack.why.producers.hooks import runs_after_upgrades
-from service_precheck.stack.why.reading.cluster import Cluster
 
 # Each round of the search asks again, and comparing names is slow.
 _cached_similar = cache(similar)

@@ -20,9 +20,9 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
 from service_precheck.stack.why.answer.words import first_few
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import container_at
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import container_at
 
 
 def no_port(cluster: Cluster, service: Service, port: int | str, waiter: Object) -> Diagnosis:

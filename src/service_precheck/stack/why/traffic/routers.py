@@ -11,8 +11,8 @@ from service_precheck.stack.model.objects.routers import Forwarding, GatewayRout
 from service_precheck.stack.model.routing.faults import NoPort, NoService
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Named, Step, Subject
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import only
 
 from . import gateways, services
 from .missing import no_object

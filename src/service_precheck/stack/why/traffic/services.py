@@ -32,9 +32,9 @@ from service_precheck.stack.model.routing.selectors import (
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Subject
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import has_started
-from service_precheck.stack.why.reading.destinations import Unreadable, service_in
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import has_started
+from service_precheck.stack.why.fetching.destinations import Unreadable, service_in
 
 from .missing import broken_alias, no_service
 from .ports import dead_end_cause, no_port, stray_pods, wrong_port

@@ -9,10 +9,10 @@ from service_precheck.stack.model.needs.servers import server_of
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoService
 from service_precheck.stack.why.answer.steps import Blocker, Step, Subject
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import LiveContainer, main_containers
-from service_precheck.stack.why.reading.destinations import Unreadable, leads_to
-from service_precheck.stack.why.reading.replies import READY_CLIENTS, SPARE_LOGS
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import LiveContainer, main_containers
+from service_precheck.stack.why.fetching.destinations import Unreadable, leads_to
+from service_precheck.stack.why.fetching.replies import READY_CLIENTS, SPARE_LOGS
 from service_precheck.stack.why.traffic import services
 
 from . import monitors, programs

@@ -22,9 +22,9 @@ from service_precheck.stack.why.clients.attempts import explain_attempt
 from service_precheck.stack.why.clients.causes import IN_OWN_CONTAINER, WRONG_ANSWERS
 from service_precheck.stack.why.clients.passwords import with_password_source
 from service_precheck.stack.why.clients.waiter import FailedAttempt, LiveWaiter
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import LiveContainer
-from service_precheck.stack.why.reading.destinations import service_in
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import LiveContainer
+from service_precheck.stack.why.fetching.destinations import service_in
 from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, may_start_without
 from service_precheck.targets.target import Target

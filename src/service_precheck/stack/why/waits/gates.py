@@ -29,9 +29,9 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject, is_job
 from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.waiter import LiveWaiter
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import LiveContainer
 from service_precheck.stack.why.pods.started import StartedContainer
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.targets.auto import REQUIRED
 from service_precheck.targets.common_options import TIMEOUT
 from service_precheck.targets.groups import Group, Node, leaves

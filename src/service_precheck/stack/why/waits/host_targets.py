@@ -16,7 +16,7 @@ from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Blockers
 from service_precheck.stack.why.clients.causes import TOO_FEW_PODS, has_resolved
 from service_precheck.stack.why.clients.waiter import FailedAttempt, LiveWaiter
-from service_precheck.stack.why.reading.destinations import leads_to, service_in
+from service_precheck.stack.why.fetching.destinations import leads_to, service_in
 from service_precheck.stack.why.traffic import services
 from service_precheck.targets.target import Target
 

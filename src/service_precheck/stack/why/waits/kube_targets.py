@@ -18,12 +18,12 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, is_job
 from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.waiter import LiveWaiter
+from service_precheck.stack.why.fetching.requests import LISTED_WORKLOADS, only
 from service_precheck.stack.why.pods.claims import unbound
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from service_precheck.stack.why.pods.missing import missing, reference_to
 from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.producers.hooks import pending_hook
-from service_precheck.stack.why.reading.requests import LISTED_WORKLOADS, only
 from service_precheck.stack.why.traffic import services
 from service_precheck.stack.why.traffic.missing import may_be_pending_hook, no_object
 from service_precheck.targets.target import Target

@@ -14,10 +14,10 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.lookups import hidden_by_alias
 from service_precheck.stack.model.routing.selectors import selects
 from service_precheck.stack.why.clients.causes import has_resolved
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import LiveContainer
+from service_precheck.stack.why.fetching.destinations import place_in, ready_pods_in, service_in
 from service_precheck.stack.why.logs.quotes import connection_errors, errors_and_retries, failure
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import LiveContainer
-from service_precheck.stack.why.reading.destinations import place_in, ready_pods_in, service_in
 from service_precheck.targets.target import Target
 
 from .gates import targets_in

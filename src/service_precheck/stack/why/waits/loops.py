@@ -11,11 +11,11 @@ from service_precheck.stack.model.needs.waits import ContainerWait
 from service_precheck.stack.model.objects.workloads import PROBES
 from service_precheck.stack.model.routing.route import Route
 from service_precheck.stack.why.answer.steps import Step
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import LiveContainer, reachable_since
+from service_precheck.stack.why.fetching.destinations import ready_pods_in
 from service_precheck.stack.why.logs.quotes import connection_errors, failure, log_excerpt
 from service_precheck.stack.why.pods.started import StartedContainer
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import LiveContainer, reachable_since
-from service_precheck.stack.why.reading.destinations import ready_pods_in
 from service_precheck.targets.target import Target
 
 from .dependencies import Dependencies

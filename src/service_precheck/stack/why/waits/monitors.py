@@ -16,16 +16,16 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step
 from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.waiter import LiveWaiter
-from service_precheck.stack.why.pods import settings
-from service_precheck.stack.why.pods.explainer import ASK_AGAIN
-from service_precheck.stack.why.pods.started import StartedContainer
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import (
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import (
     LiveContainer,
     ProbeKind,
     container_at,
     containers_of,
 )
+from service_precheck.stack.why.pods import settings
+from service_precheck.stack.why.pods.explainer import ASK_AGAIN
+from service_precheck.stack.why.pods.started import StartedContainer
 from service_precheck.targets.common_options import ON_LOST, OPTIONAL
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target

@@ -14,14 +14,14 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.why.answer.steps import Step
 from service_precheck.stack.why.clients.waiter import EXIT_SECONDS
-from service_precheck.stack.why.logs.quotes import connection_errors, last_message, readable
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import (
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import (
     LiveContainer,
     ProbeKind,
     containers_of,
     reachable_since,
 )
+from service_precheck.stack.why.logs.quotes import connection_errors, last_message, readable
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 

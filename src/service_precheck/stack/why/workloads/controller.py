@@ -5,10 +5,10 @@ from service_precheck.stack.model.objects.workloads import Inactivity, Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is_job
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.pods.explainer import STUCK
 from service_precheck.stack.why.pods.pending import PendingPod
 from service_precheck.stack.why.producers.reports import quote_message
-from service_precheck.stack.why.reading.cluster import Cluster
 
 from .rejections import rejection_steps
 from .updates import awaiting_promotion, degraded, failed_update

@@ -11,11 +11,11 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.words import times
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import LiveContainer, containers_of
 from service_precheck.stack.why.logs.quotes import connection_errors
 from service_precheck.stack.why.pods.crashes import CrashedContainer
 from service_precheck.stack.why.pods.pending import PendingPod
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import LiveContainer, containers_of
 
 from .pod import crash_steps
 

@@ -7,6 +7,8 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Outlook
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, is_job
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import LiveContainer, containers_of
 from service_precheck.stack.why.logs.quotes import connection_errors, fails_to_connect
 from service_precheck.stack.why.pods.crashes import REASONS_WITHOUT_LOG, CrashedContainer
 from service_precheck.stack.why.pods.pending import PendingPod
@@ -14,8 +16,6 @@ from service_precheck.stack.why.pods.restart_rules import restart_loop
 from service_precheck.stack.why.pods.scheduling import UnscheduledPod
 from service_precheck.stack.why.pods.started import StartedContainer
 from service_precheck.stack.why.producers.operators import ask_owners
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import LiveContainer, containers_of
 from service_precheck.stack.why.waits import gates, monitors, programs
 
 # The exit statuses after SIGKILL and SIGTERM.

@@ -9,9 +9,9 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subject, editable
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.pods.missing import missing_in_message, reference_to
 from service_precheck.stack.why.producers.reports import quote_message
-from service_precheck.stack.why.reading.cluster import Cluster
 
 from .webhooks import FailedCall, FailingWebhook, failed_call
 

@@ -11,9 +11,9 @@ from service_precheck.stack.model.routing.selectors import pods_behind, services
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step, Subject
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.pods.missing import missing
 from service_precheck.stack.why.producers.reports import quote_message
-from service_precheck.stack.why.reading.cluster import Cluster
 
 
 def failed_update(cluster: Cluster, workload: Workload) -> Step | None:

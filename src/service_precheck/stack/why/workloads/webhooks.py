@@ -16,10 +16,10 @@ from service_precheck.stack.model.routing.faults import NoPort, NoService
 from service_precheck.stack.model.routing.route import Outside, Route
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Subject
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import container_at, reachable_since
+from service_precheck.stack.why.fetching.destinations import Unreadable
 from service_precheck.stack.why.logs.quotes import failure
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import container_at, reachable_since
-from service_precheck.stack.why.reading.destinations import Unreadable
 from service_precheck.stack.why.traffic import services
 from service_precheck.stack.why.traffic.ports import no_port, not_listening, wrong_port
 

@@ -10,8 +10,8 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, are_only_slow, is_job
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import containers_of, main_containers
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import containers_of, main_containers
 from service_precheck.stack.why.traffic.ports import not_listening
 from service_precheck.stack.why.traffic.services import outdated
 from service_precheck.stack.why.waits import programs

@@ -9,7 +9,7 @@ from service_precheck.stack.model.api.meta import Reference, plural
 from service_precheck.stack.model.objects.base import RELEASES, Object
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.rollout.release import UnfollowableError
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.requests import only
 
 
 class Objects:

@@ -17,8 +17,8 @@ from service_precheck.stack.rollout.release import Release
 from service_precheck.stack.rollout.states.live import live_objects
 from service_precheck.stack.why.answer.steps import is_job
 from service_precheck.stack.why.answer.words import first_few
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import only
 
 from .deployer import Helm
 from .queries import Queries, Revision

@@ -7,8 +7,8 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.words import first_few
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.producers.reports import report
-from service_precheck.stack.why.reading.cluster import Cluster
 
 from . import status
 from .members import member_steps

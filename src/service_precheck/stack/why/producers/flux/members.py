@@ -10,11 +10,11 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject
 from service_precheck.stack.why.answer.words import first_few
+from service_precheck.stack.why.fetching import releases
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.containers import should_be_up
 from service_precheck.stack.why.producers.absence import is_gone
 from service_precheck.stack.why.producers.reports import report
-from service_precheck.stack.why.reading import releases
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import should_be_up
 
 
 def applied_workloads(cluster: Cluster, release: Release) -> list[Workload]:

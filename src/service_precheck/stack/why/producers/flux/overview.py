@@ -8,9 +8,9 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.why.answer.steps import Step, Subject
 from service_precheck.stack.why.answer.words import first_few
-from service_precheck.stack.why.reading import releases
-from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching import releases
+from service_precheck.stack.why.fetching.cluster import Cluster
+from service_precheck.stack.why.fetching.requests import only
 
 from . import status
 from .blocked import blocked_steps

@@ -4,9 +4,9 @@ from service_precheck.stack.model.api.meta import Condition
 from service_precheck.stack.model.objects.operators.releases import FluxObject, FluxSource, Release
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step
+from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.pods.explainer import STUCK
 from service_precheck.stack.why.producers.reports import report
-from service_precheck.stack.why.reading.cluster import Cluster
 
 # What the reason of a failed condition means. For other reasons, the release "cannot be applied".
 _FAILURES = {

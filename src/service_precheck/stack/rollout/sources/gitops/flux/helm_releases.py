@@ -23,9 +23,9 @@ from service_precheck.stack.rollout.sources.cluster import KINDS
 from service_precheck.stack.rollout.sources.gitops.trace import Trace
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
-from service_precheck.stack.why.reading.containers import controller_kind
-from service_precheck.stack.why.reading.releases import destinations
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.containers import controller_kind
+from service_precheck.stack.why.fetching.releases import destinations
+from service_precheck.stack.why.fetching.requests import only
 
 from .holds import command, failed, missing, unattempted
 from .inputs import changed_input

@@ -10,7 +10,7 @@ from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.rollout.holds import Hold
 from service_precheck.stack.rollout.sources.gitops.trace import Trace
-from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.fetching.requests import only
 
 from .holds import command
 

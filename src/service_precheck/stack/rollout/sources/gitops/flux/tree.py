@@ -11,7 +11,7 @@ from service_precheck.stack.rollout.sources.gitops.trace import Trace, other_clu
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.answer.words import first_few
-from service_precheck.stack.why.reading.releases import children
+from service_precheck.stack.why.fetching.releases import children
 
 from .helm_releases import chart_of, follow_helm, origin_of
 from .holds import missing, suspended

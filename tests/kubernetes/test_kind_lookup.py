@@ -6,7 +6,7 @@ import pytest
 
 from harness.attempts import Ask
 from service_precheck.core.errors import NotReady
-from service_precheck.kubernetes import client, discovery
+from service_precheck.kubernetes import client, kind_lookup
 from service_precheck.kubernetes.access import Access
 from service_precheck.net.attempt import Attempt, Shared
 from tests.kubernetes.api_groups import in_versions, served
@@ -30,7 +30,7 @@ def test_each_name_of_a_kind_is_looked_up_once(api: ApiServer, config: Path) -> 
         assert verdict.seen == "gadget one in shop has no status yet"
     gadgets["namespaced"] = False
     access = Access("127.0.0.1", api.port, "", None, lambda _: "")
-    discovery.forget("gadget.example.org", client.Client(access, Attempt(0.0, Shared())))
+    kind_lookup.forget("gadget.example.org", client.Client(access, Attempt(0.0, Shared())))
     with pytest.raises(NotReady) as error:
         next(watching(f"kube://shop/gadget.example.org/one#kubeconfig={config}"))
     assert "a gadget has no namespace" in error.value.verdict.seen
@@ -66,7 +66,7 @@ def test_kind_is_found_in_any_version_of_its_group(api: ApiServer, config: Path,
     assert check("alert.v1.example.org") == ("missing-object", group[1:])
     assert check("gadget.example.org") == ("missing-object", [*group, *others])
     api.paths["/apis/example.org/v1"] = status(503)
-    discovery._found.clear()
+    kind_lookup._found.clear()
     assert check("alert.example.org") == ("not-ready", group)
 
 
