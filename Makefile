@@ -149,7 +149,7 @@ LIBRARY_TESTS = $(LOCAL_TESTS) -m 'not system' tests/cli tests/report tests/stac
 	tests/net/test_http1.py tests/net/test_http2.py tests/net/test_tls.py \
 	tests/protocols/test_tls.py tests/protocols/http tests/protocols/grpc tests/protocols/mysql \
 	tests/kubernetes/test_kubeconfig.py tests/monitor/test_endpoints.py tests/monitor/test_server.py \
-	tests/monitor/test_status_page.py tests/test_imports.py tests/aws tests/protocols/sql/test_probe.py \
+	tests/monitor/test_status_page.py tests/test_imports.py tests/net/aws tests/protocols/sql/test_probe.py \
 	tests/formats tests/discovery/test_files.py
 
 .PHONY: $(TEST_SUITES:%=test-%) test-unknown $(BENCH_SUITES:%=bench-%) bench-unknown

@@ -9,7 +9,7 @@ from harness.process import CLI
 from harness.recording import Recording, play
 from harness.sockets import Server, answer, hang
 from harness.tls import TLS, Authority
-from tests.process.observing import loaded
+from tests.system.observing import loaded
 
 pytestmark = pytest.mark.slow
 

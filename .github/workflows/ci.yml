@@ -73,7 +73,7 @@ jobs:
       # These tests need neither Linux nor other servers.
       - run: make test SUITE=slow ARGS="-m 'not system' $TESTS"
         env:
-          TESTS: tests/test_macos.py tests/targets tests/engine/test_gate.py tests/net/test_tls.py
+          TESTS: tests/test_macos.py tests/targets tests/connections tests/engine/test_gate.py tests/net/test_tls.py
       # Try the commands as they are installed.
       - run: .venv/bin/service-precheck localhost -- .venv/bin/precheck demo
 

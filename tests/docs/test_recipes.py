@@ -88,7 +88,7 @@ def test_add_a_protocol(tmp_path: Path) -> None:
     python_in(tmp_path, "-m", "bench.docs_tables")
     tests = (
         *("tests/protocols/beanstalk", "tests/protocols/test_hostile.py", "tests/docs"),
-        *("tests/process/test_signals.py", "tests/fuzz", "tests/catalogue"),
+        *("tests/system/test_signals.py", "tests/fuzz", "tests/catalogue"),
     )
     options = ("-q", "-rpfE", "-p", "no:cacheprovider", "-m", "", "-k", "beanstalk", "--no-header")
     output = python_in(tmp_path, "-m", "pytest", *options, *tests)

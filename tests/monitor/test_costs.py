@@ -12,7 +12,7 @@ from harness.ports import free_port
 from harness.process import CLI, Gate
 from harness.sockets import Server, hang
 from tests.monitor.running import until
-from tests.process.observing import sleeps
+from tests.system.observing import sleeps
 
 pytestmark = pytest.mark.slow
 

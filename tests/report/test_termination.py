@@ -1,4 +1,4 @@
-"""The termination log. `tests/process/test_streams.py` tests it with a real gate."""
+"""The termination log. `tests/system/test_streams.py` tests it with a real gate."""
 
 from pathlib import Path
 

@@ -1,8 +1,8 @@
 """The kinds of objects that come with Kubernetes, and queries for objects of any kind.
 
 The names and short names are those that `kubectl api-resources` lists for Kubernetes 1.34. Any
-other kind is written `KIND.GROUP` or `KIND.VERSION.GROUP`, as in kubectl. `kind_lookup`
-finds such kinds.
+other kind is written `KIND.GROUP` or `KIND.VERSION.GROUP`, as in kubectl. The module
+`kind_lookup` finds such kinds.
 """
 
 import re

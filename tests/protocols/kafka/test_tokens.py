@@ -25,8 +25,8 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.reading import parse
 from service_precheck.system import clock
 from service_precheck.targets.target import Target
-from tests.process.observing import loaded
 from tests.protocols.kafka.scripted import Broker, array, metadata, string
+from tests.system.observing import loaded
 
 PRECHECK = [str(Path(sys.executable).with_name("precheck"))]
 SECRET = "kettle-of-fish"

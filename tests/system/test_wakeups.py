@@ -15,8 +15,8 @@ from harness.sockets import Server, hang
 from service_precheck.report.jsonlines import JsonLines
 from service_precheck.report.plain import Plain
 from service_precheck.system import signals
-from tests.process.observing import SOON, sleeps
 from tests.report import states
+from tests.system.observing import SOON, sleeps
 
 pytestmark = pytest.mark.slow
 

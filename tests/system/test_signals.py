@@ -27,7 +27,7 @@ from harness.recording import all_recordings, play
 from harness.sockets import Connection, Full, Server, hang
 from harness.suspending import count_hanging_gates, suspend_a_monitor
 from harness.tls import Authority
-from tests.process.observing import SOON
+from tests.system.observing import SOON
 
 pytestmark = pytest.mark.slow
 

@@ -14,8 +14,8 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.discovery.servers.addresses import Address
 from service_precheck.reading import expanded, parse_all
 from service_precheck.system import environment
+from tests.auto.simulated import DB, outcome
 from tests.discovery.examples import LOGIN, nodes, variables
-from tests.discovery.simulated import DB, outcome
 from tests.engine.simulated import DOWN
 
 WITH_PASSWORD, WITHOUT = "REDIS_URL=redis://:pw@localhost", "REDIS_HOST=localhost"

@@ -8,8 +8,8 @@ from service_precheck.core.runtime import Caller
 from service_precheck.core.verdict import Verdict
 from service_precheck.reading import expanded, parse_all
 from service_precheck.targets.groups import leaves
+from tests.auto.simulated import CREATABLE, DB, FULL, READ_ONLY, outcome
 from tests.discovery.examples import PG, SHOP, nodes, variables
-from tests.discovery.simulated import CREATABLE, DB, FULL, READ_ONLY, outcome
 from tests.engine.simulated import DOWN
 
 CACHE = "REDIS_URL=redis://cache"

@@ -12,8 +12,7 @@ from service_precheck.report import words
 from service_precheck.report.termination import TerminationLog
 from service_precheck.system import environment
 from service_precheck.targets.groups import leaves
-from tests.discovery.examples import LOGIN, SHOP, nodes
-from tests.discovery.simulated import (
+from tests.auto.simulated import (
     CREATABLE,
     DB,
     FULL,
@@ -23,6 +22,7 @@ from tests.discovery.simulated import (
     SILENT,
     outcome,
 )
+from tests.discovery.examples import LOGIN, SHOP, nodes
 from tests.engine.simulated import DOWN, UP
 
 EXCEPTIONS = [
