@@ -4,7 +4,8 @@
 |---|---|
 | `expand` | replaces `auto` with the servers in this process's settings |
 | `files` | reads the files that `#file=` names |
-| `found_targets` | chooses the servers, and gives their targets the options of `auto` |
+| `found_targets` | chooses the servers, and builds their targets |
+| `found_plans` | adds what only `auto` assumes to their plans |
 | `for_variable` | chooses the server of a whole `env(NAME)` |
 | `passwords` | decides whether a server gets the password |
 | `login_targets` | builds the targets and their steps for that decision |
@@ -12,9 +13,8 @@
 | `writers` | decides whether the application writes to a server |
 | `one_minute` | lists the failures after which the gate goes on |
 | `localhost` | decides what a closed port at `localhost` means |
-| `host_lists` | decides whether a list of hosts replaces a variable with one of them |
-| `written_targets` | decides what the user's own targets replace |
-| `inherited_writes` | keeps the question about writes for such a target |
+| `replacements` | decides what a written target or a list of hosts replaces |
+| `inherited_writes` | keeps the question about writes for such a written target |
 | `ports` | gives a written `HOST:PORT` the protocol of its port |
 | `rejections` | decides whether the findings are an error |
 | `monitored` | adapts the targets to the monitor |

@@ -1,11 +1,9 @@
-"""Build the targets for the servers that `discovery` finds, with the options of `auto`."""
+"""Choose the servers of `auto` among those that `discovery` finds, and build their targets."""
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from functools import partial
 from typing import NamedTuple
 
-from service_precheck.auto.plan import Step
-from service_precheck.auto.probes.procedure import plan_of, with_plan
 from service_precheck.connections.connection import Unsupported
 from service_precheck.core.errors import UsageError
 from service_precheck.core.file_settings import NO_FILES, FileSettings
@@ -19,23 +17,20 @@ from service_precheck.discovery.servers.search import REPLACED, Guess, search
 from service_precheck.discovery.settings.names import key_named
 from service_precheck.discovery.settings.values import Settings, shown
 from service_precheck.discovery.tls_doubts.same_server import ConnectionIndex
-from service_precheck.targets.auto import IGNORE, LOGIN, REQUIRED
+from service_precheck.targets.auto import IGNORE, LOGIN
 from service_precheck.targets.building.tree import Builder
 from service_precheck.targets.building.variables import Variables
-from service_precheck.targets.common_options import INTERVAL, ON_TIMEOUT, OPTIONAL, TIMEOUT
-from service_precheck.targets.groups import Node, is_auto, leaves, map_leaves
-from service_precheck.targets.option import Given
+from service_precheck.targets.common_options import OPTIONAL
+from service_precheck.targets.groups import Node, is_auto, leaves
 from service_precheck.targets.syntax.template import Phrase, TargetTemplate
 from service_precheck.targets.target import Target
-from service_precheck.targets.waivers import Waiver
 
-from . import login_targets, one_minute, warnings
-from .host_lists import LISTED, is_listed
+from . import login_targets, warnings
+from .found_plans import Application, FoundServer, completed
 from .inherited_writes import keeping_writes
 from .localhost import Surroundings, reason_to_skip
 from .passwords import Asker, Spare, decide
-from .writers import Writes, taking_writes, writes_to
-from .written_targets import places_of, replaced_by, with_doubt_from
+from .replacements import LISTED, is_listed, places_of, replaced_by, with_doubt_from
 
 
 class Discovery(NamedTuple):
@@ -57,15 +52,6 @@ class Discovery(NamedTuple):
         """True if there is a server, even if a written target has replaced it."""
         reasons = self.skipped.values()
         return bool(self.targets) or any(isinstance(reason, Replaced) for reason in reasons)
-
-
-class _Login(NamedTuple):
-    """How the application uses one login. The settings have these `users` for the same server."""
-
-    share: Guess
-    writes: Writes
-    users: set[str]
-    absences: tuple[Waiver, ...]
 
 
 def discover(
@@ -100,7 +86,9 @@ def discover(
         if reason := reason_to_skip(guess, where, auto, has_password=_has_password(guess, index)):
             guesses.remove(guess)
             skipped |= dict.fromkeys(map(shown, guess.settings), reason)
-    nodes = []
+    has_local_server = any(isinstance(reason, Local) for reason in skipped.values())
+    application = Application(auto, index, where, has_local_server)
+    nodes: list[Node] = []
     for guess in guesses:
         logins = logins_for(index, guess, guesses) if auto[LOGIN] else []
         same = [target for target in targets if not guess.places.isdisjoint(places_of(target))]
@@ -109,11 +97,9 @@ def discover(
             continue
         logins = [(share, with_doubt_from(same, server)) for share, server in logins]
         users = {server.connections[0].user for _, server in logins}
-        absences = tuple(_absences(guess, index, where, skipped))
-        for share, node in _built(guess, logins, auto, index, asker):
-            login = _Login(share, writes_to(share, settings.values), users, absences)
-            found = map_leaves(node, partial(_found, login=login, auto=auto, caller=where.caller))
-            nodes.append(found.replace(given=found.given + _options(auto)))
+        found = FoundServer(guess, users, _has_password(guess, index))
+        built = _built(guess, logins, auto, index, asker)
+        nodes += (completed(node, share, found, application) for share, node in built)
     names = {name for name, reason in skipped.items() if isinstance(reason, Replaced)}
     if names and not auto[OPTIONAL]:
         all_guesses = search(index.servers, auto[IGNORE], (), pod).guesses
@@ -131,17 +117,6 @@ def _has_password(guess: Guess, index: ConnectionIndex) -> bool:
         return True
     found = (mention.connection for name in names for mention in index.in_setting(name))
     return any(has_login(own) and not own.sources.empty_password for own in found)
-
-
-def _absences(
-    guess: Guess, index: ConnectionIndex, where: Surroundings, skipped: dict[str, Skip]
-) -> Iterator[Waiver]:
-    """Yield the waivers for a server that never exists."""
-    if guess.is_localhost and where.runtime is Runtime.POD:
-        yield one_minute.started_later()
-    if not _has_password(guess, index):
-        has_local = any(isinstance(reason, Local) for reason in skipped.values())
-        yield one_minute.leftover(is_localhost=guess.is_localhost, has_local_server=has_local)
 
 
 def _built(
@@ -186,37 +161,6 @@ def _without_password(guess: Guess, index: ConnectionIndex) -> Node:
         return login_targets.without_login(guess.addresses, no_login)
     server = server._replace(addresses=guess.addresses)
     return login_targets.without_password(server, settings.values, settings.files)
-
-
-def _found(target: Target, login: _Login, auto: Target, caller: Caller) -> Target:
-    """Return a target with its evidence, and with what only `auto` adds to a plan."""
-    plan = plan_of(target)
-    awaits_file = caller is Caller.GATE_WITH_COMMAND
-    plan = plan._replace(
-        steps=(*plan.steps, Step.ANSWER_UNVERIFIED) if plan.logs_in else plan.steps,
-        verification=plan.verification._replace(awaits_file=awaits_file),
-        is_main=login.writes is Writes.YES,
-    )
-    if login.writes is not Writes.NO:
-        target = taking_writes(target, login.users)
-    if not auto[REQUIRED]:
-        waivers = (
-            *one_minute.of_guess(target),
-            *one_minute.of_writes(login.writes),
-            *login.absences,
-        )
-        target = target.replace(waivers=waivers)
-    target = target.replace(found_in=tuple(map(shown, login.share.settings)))
-    return with_plan(target, plan).with_default(INTERVAL, auto[INTERVAL])
-
-
-def _options(auto: Target) -> Given:
-    """Return the options that say how long the gate waits for a guess."""
-    if auto[OPTIONAL]:
-        return OPTIONAL.given(True)
-    if not auto[TIMEOUT]:
-        return ()
-    return TIMEOUT.given(auto[TIMEOUT]) + (() if auto[REQUIRED] else ON_TIMEOUT.given("start"))
 
 
 def settings_behind(node: Node) -> tuple[str, ...]:

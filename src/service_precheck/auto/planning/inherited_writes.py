@@ -18,9 +18,8 @@ from service_precheck.targets.groups import GroupKind, Node, leaves
 from service_precheck.targets.target import Target
 
 from . import one_minute
-from .host_lists import users_of
+from .replacements import places_of, users_of
 from .writers import Writes, taking_writes, writes_to
-from .written_targets import places_of
 
 # Each of these options states a role or a lag, or asks about writes itself.
 _ROLE_OPTIONS = {"role", "max-lag", "link", "sentinel", "writable", "alarms"}

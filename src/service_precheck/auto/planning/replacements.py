@@ -1,11 +1,12 @@
-"""What the user's own targets mean for the servers that `auto` finds."""
+"""Decide what replaces a guess: a target that the user has written, or a list with its host."""
 
 from collections.abc import Iterable, Iterator
 
 from service_precheck.connections.demands import Demands, Tls
-from service_precheck.discovery.for_auto import parts_of
+from service_precheck.discovery.for_auto import MAX_SETTINGS, parts_of
 from service_precheck.discovery.logins.connection import Server
 from service_precheck.discovery.servers.addresses import Place
+from service_precheck.discovery.servers.search import Guess
 from service_precheck.discovery.settings.values import shown
 from service_precheck.discovery.tls_doubts.same_server import ConnectionIndex
 from service_precheck.net.addresses import one_spelling
@@ -14,6 +15,10 @@ from service_precheck.targets.common_options import OPTIONAL
 from service_precheck.targets.groups import Node, leaves, skippable_leaves
 from service_precheck.targets.options.security import INSECURE, VERIFY_CA, wants_tls
 from service_precheck.targets.target import Target
+
+from .writers import marks_replica
+
+LISTED = "another setting lists this host among its alternatives"
 
 
 def replaced_by(node: Node, auto: Target, index: ConnectionIndex) -> Iterator[Place | str]:
@@ -69,3 +74,31 @@ def _demands_of(target: Target) -> Demands:
 
 def _meets(own: Demands, written: Demands) -> bool:
     return own.meets(written) and written.server_name in ("", own.server_name)
+
+
+def is_listed(guess: Guess, guesses: list[Guess], index: ConnectionIndex) -> bool:
+    """Return True for `DB_HOST=a` beside `DB_URL=postgres://a,b`, which outlasts a failover."""
+    values = index.settings.values
+    lists = (other for other in guesses if _is_member(guess, other))
+    has_url = any("://" in values[name] for name in guess.settings)
+    return not has_url and any(_has_same_use(guess, other, index) for other in lists)
+
+
+def _is_member(guess: Guess, other: Guess) -> bool:
+    if guess.addresses[0].is_assumed:
+        return guess.hosts < other.hosts and not guess.places.isdisjoint(other.places)
+    return guess.places < other.places
+
+
+def _has_same_use(member: Guess, other: Guess, index: ConnectionIndex) -> bool:
+    """Return False if the list is for another user, or if only its name marks a replica."""
+    own_users, other_users = users_of(member, index), users_of(other, index)
+    if own_users and other_users and own_users.isdisjoint(other_users):
+        return False
+    return all(map(marks_replica, member.settings)) or not all(map(marks_replica, other.settings))
+
+
+def users_of(guess: Guess, index: ConnectionIndex) -> set[str]:
+    """Return the users that the settings have for a server."""
+    names = guess.settings[:MAX_SETTINGS]
+    return {found.connection.user for name in names for found in index.in_setting(name)} - {""}
