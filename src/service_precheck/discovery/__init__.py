@@ -11,4 +11,5 @@
 | `tls_doubts/` | when other settings may protect a password better than a connection does |
 | `for_auto` | which logins `auto` uses for a server |
 | `for_variable` | which server `env(NAME)` means |
+| `second_account` | whether the application can prepare its own login or schema |
 """

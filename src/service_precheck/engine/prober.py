@@ -223,6 +223,9 @@ class Prober:
         if isinstance(result, KeyboardInterrupt):
             # Without threads, `take` itself makes the attempts, and Ctrl-C can interrupt one.
             raise result
+        if result is TOO_EARLY and _is_waiver_due(leaf):
+            # Another login could lock the account, and the gate would go on whatever it shows.
+            result = leaf.verdict
         if result is TOO_EARLY:
             next_check = clock.monotonic() + CREDENTIAL_CHECK_SECONDS
             self.probe_at(leaf, min(leaf.pacing.refused_until, next_check))
@@ -430,6 +433,10 @@ def _account(leaf: Leaf) -> object:
     """Return a key that is equal for the leaves that log in to one account."""
     target = leaf.plan.target
     return (target.scheme.name, target.hosts, target.login_user) if target.login_user else leaf
+
+
+def _is_waiver_due(leaf: Leaf) -> bool:
+    return leaf.waiver is not None and leaf.checked < leaf.skip_time <= clock.monotonic()
 
 
 def _has_reached_server(leaf: Leaf, verdict: Verdict) -> bool:

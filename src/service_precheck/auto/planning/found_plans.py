@@ -6,6 +6,7 @@ from typing import NamedTuple
 from service_precheck.auto.plan import Step
 from service_precheck.auto.probes.procedure import plan_of, with_plan
 from service_precheck.core.runtime import Caller, Runtime
+from service_precheck.discovery.second_account import has_second_account
 from service_precheck.discovery.servers.search import Guess
 from service_precheck.discovery.settings.values import shown
 from service_precheck.discovery.tls_doubts.same_server import ConnectionIndex
@@ -70,6 +71,9 @@ def _waivers(
     target: Target, writes: Writes, server: FoundServer, application: Application
 ) -> Iterator[Waiver]:
     is_localhost = server.guess.is_localhost
+    user = target.login_user
+    if user and has_second_account(application.index, server.guess, user, target.settings):
+        yield one_minute.second_account(target)
     yield from one_minute.of_guess(target)
     yield from one_minute.of_writes(writes)
     if is_localhost and application.where.runtime is Runtime.POD:

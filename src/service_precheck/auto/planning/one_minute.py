@@ -35,6 +35,18 @@ def of_guess(target: Target) -> tuple[Waiver, ...]:
     return _OF_EVERY_GUESS
 
 
+def second_account(target: Target) -> Waiver:
+    """Return the waiver for a login whose user, database or schema the application may create."""
+    causes = [Cause.NO_SUCH_DATABASE, Cause.AUTH_REFUSED]
+    if target.scheme.name == "mysql":
+        # This is its reply if the database is missing, and the user has no privilege for it.
+        causes.append(Cause.FORBIDDEN)
+    if target.scheme.name == "postgresql":
+        # The database is empty, and the user may create nothing.
+        causes.append(Cause.MISSING_OBJECT)
+    return Waiver(SkipReason.SECOND_ACCOUNT, causes)
+
+
 def of_writes(writes: Writes, timeout: float | None = None) -> Iterator[Waiver]:
     """Yield the waivers for a server that rejects writes. `timeout` is that of `auto`."""
     yield _FULL
