@@ -40,6 +40,9 @@ ENV_FILE = Option(
     "otherwise, write the target auto#file=PATH",
     many=True,
 )
+ALLOW_EMPTY = Option(
+    "allow-empty", FLAG, "succeed even if there are no targets, or if auto finds no server", False
+)
 GATE_OPTIONS = (
     Option(
         "timeout",
@@ -68,7 +71,7 @@ GATE_OPTIONS = (
         "read a pod's annotations from this folder, and ignore the gate's variables, which belong "
         "to the application; the admission policy and the Component set this option",
     ),
-    Option("allow-empty", FLAG, "succeed even if there are no targets", False),
+    ALLOW_EMPTY,
     Option("keep-waiting", FLAG, "do not give up if a Job, a rollout or a query has failed", False),
     Option(
         "ready-file",
@@ -260,7 +263,7 @@ def read_arguments(
 
 def implies_auto(parsed: Arguments, *, has_targets_variable: bool) -> bool:
     """Return True if nothing names a target, or a list of them. An empty list may be a mistake."""
-    lists = (parsed.options.get(name) for name in (FROM.name, "annotations", "allow-empty"))
+    lists = (parsed.options.get(name) for name in (FROM.name, "annotations", ALLOW_EMPTY.name))
     return not (parsed.operands or has_targets_variable or any(lists))
 
 

@@ -183,18 +183,25 @@ def _unnamed_dotenv_files(paths: Iterable[str]) -> tuple[str, ...]:
     return tuple(unnamed)
 
 
-def expanded(root: Group, environment: Mapping[str, str], caller: Caller = Caller.GATE) -> Group:
+def expanded(
+    root: Group,
+    environment: Mapping[str, str],
+    caller: Caller = Caller.GATE,
+    *,
+    may_be_empty: bool = False,
+) -> Group:
     """Return the targets as the engine probes them.
 
     The discovered ones replace `auto`, and `HOST:PORT` gets the protocol of its port. Raises
-    UsageError if `auto` finds no server, or a broken address. This may try a port at `localhost`.
+    UsageError if `auto` finds a broken address, or no server without `may_be_empty`. This may try a
+    port at `localhost`.
     """
     root = root.replace(members=tuple(map(with_protocols, root.members)))
     if not root.has_auto:
         return root
     from service_precheck.auto.planning.expand import expand  # noqa: PLC0415 only auto needs it
 
-    return expand(root, environment, caller)
+    return expand(root, environment, caller, may_be_empty=may_be_empty)
 
 
 def builder_for(variables: Variables, *, probed: bool, allows_skipping: bool = False) -> Builder:

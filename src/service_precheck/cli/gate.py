@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, NoReturn
 
 from service_precheck.arguments import (
+    ALLOW_EMPTY,
     ANNOTATIONS_OPTION,
     ENV_FILE,
     GATE_OPTIONS,
@@ -17,7 +18,7 @@ from service_precheck.arguments import (
     read_gate_arguments,
     variable,
 )
-from service_precheck.core.errors import UsageError, closest
+from service_precheck.core.errors import ErrorKind, UsageError, closest
 from service_precheck.core.project import VERSION
 from service_precheck.core.runtime import Caller, Runtime
 from service_precheck.core.text import counted, escaped
@@ -139,14 +140,29 @@ def run(
         request = read_request(
             SYNTAX.program, arguments, parsed, environment, probed=True, allows_skipping=True
         )
-        caller = Caller.GATE_WITH_COMMAND if request.command else Caller.GATE
-        root = expanded(request.root, environment, caller)
+        root = _expanded(request)
         return _wait_and_open(request._replace(root=root), arguments, is_in_ci=is_in_ci)
     except UsageError as error:
         return report_errors(error, parsed.options)
     except TimeoutError as error:
         output.write(output.STDERR, f"{command_name()}: {error}\n")
         return ExitStatus.TIMED_OUT
+
+
+def _expanded(request: Request) -> Group:
+    """Return the targets with those that `auto` finds. Raises UsageError."""
+    if request.command and not request.root.members:
+        _write_note("there is no target; to wait for the servers in the variables, add auto")
+    caller = Caller.GATE_WITH_COMMAND if request.command else Caller.GATE
+    may_be_empty = request.options[ALLOW_EMPTY.name]
+    try:
+        return expanded(request.root, request.environment, caller, may_be_empty=may_be_empty)
+    except UsageError as error:
+        first = error.errors[0]
+        if not request.command or first.kind is not ErrorKind.NO_SERVER:
+            raise
+        advice = "if the application may have none, write --allow-empty auto before --"
+        raise UsageError(first._replace(correction=f"{first.correction}; {advice}")) from None
 
 
 def _open_unchecked(reason: str, options: Mapping[str, Any]) -> ExitStatus:

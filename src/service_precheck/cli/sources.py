@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from service_precheck.arguments import (
+    ALLOW_EMPTY,
     ANNOTATIONS_OPTION,
     ENV_FILE,
     WAIT_FOR,
@@ -93,7 +94,7 @@ def read_request(
         root = reading.group(with_local_advice) if reads_settings else reading.group()
     except UsageError as error:
         errors += error.errors
-    may_be_empty = annotations or parsed.options.get("allow-empty")
+    may_be_empty = annotations or parsed.options.get(ALLOW_EMPTY.name)
     if not (texts or errors or may_be_empty):
         errors.append(_no_targets(program, parsed, environment, probed=probed))
     errors = foreign_exec(parsed.operands) or errors or misplaced_commands(parsed.operands)

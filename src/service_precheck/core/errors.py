@@ -37,6 +37,8 @@ class ErrorKind(Enum):
     CREDENTIALS = auto()
     # The hosts or their ports cannot be read, or do not fit the scheme.
     HOST = auto()
+    # `auto` has found nothing, and `--allow-empty` would accept that.
+    NO_SERVER = auto()
     # No value of a variable can correct the error, so `#on-timeout=start` does not skip it.
     OWN_TEXT = auto()
     # A driver's parameter is invalid, or the gate cannot honour it.

@@ -34,7 +34,9 @@ class Findings(NamedTuple):
     advice: str
 
 
-def discover_here(root: Group, environment: Mapping[str, str], where: Surroundings) -> Findings:
+def discover_here(
+    root: Group, environment: Mapping[str, str], where: Surroundings, *, may_be_empty: bool = False
+) -> Findings:
     """Return what `auto` finds. Raises UsageError for its options.
 
     The monitor's readiness needs the servers only if they are `#required`.
@@ -47,9 +49,13 @@ def discover_here(root: Group, environment: Mapping[str, str], where: Surroundin
         auto = auto.with_option(OPTIONAL, True)
     pod = _own_pod(environment) if where.runtime is Runtime.POD else None
     found = discover(environment, auto, root.members, pod, files=root.files, where=where)
-    advice, has_other = _way_to_settings(root), not all(map(is_auto, root.members))
-    errors = errors_in(found, auto, advice, has_other_targets=has_other)
-    skipped = skipped_errors(found, auto, advice, has_other_targets=has_other)
+    advice = remedy = _way_to_settings(root)
+    if where.caller is not Caller.GATE_WITH_COMMAND:
+        # A command would get the same variables as the gate.
+        remedy = f"give the gate the application's variables (in a pod, env and envFrom); {advice}"
+    may_be_empty |= not all(map(is_auto, root.members))
+    errors = errors_in(found, auto, remedy, may_be_empty=may_be_empty)
+    skipped = skipped_errors(found, auto, remedy, may_be_empty=may_be_empty)
     return Findings(found, errors, skipped, advice)
 
 
@@ -64,13 +70,17 @@ def _way_to_settings(root: Group) -> str:
     return "name the servers as targets, or add their file with auto#file=PATH"
 
 
-def expand(root: Group, environment: Mapping[str, str], caller: Caller) -> Group:
+def expand(
+    root: Group, environment: Mapping[str, str], caller: Caller, *, may_be_empty: bool
+) -> Group:
     """Return the written targets followed by the discovered ones, with notes about the latter.
 
     Raises UsageError.
     """
     where = Surroundings(detect_runtime(environment), localhost.is_closed, caller)
-    found, errors, skipped, advice = discover_here(root, environment, where)
+    found, errors, skipped, advice = discover_here(
+        root, environment, where, may_be_empty=may_be_empty
+    )
     if errors:
         raise UsageError(*errors)
     members, targets = list(found.written), list(found.targets)

@@ -1,7 +1,7 @@
 """Decide whether the findings of `auto` are an error. A gate that checks nothing must not open."""
 
 from service_precheck.auto.advice import ignore_advice
-from service_precheck.core.errors import InvalidInput, Masked
+from service_precheck.core.errors import ErrorKind, InvalidInput, Masked
 from service_precheck.discovery.servers.addresses import Broken
 from service_precheck.targets.auto import REQUIRED
 from service_precheck.targets.common_options import ON_TIMEOUT, OPTIONAL, TIMEOUT
@@ -15,18 +15,21 @@ MAX_LISTED_SETTINGS = 3
 
 
 def errors_in(
-    found: Discovery, auto: Target, advice: str, *, has_other_targets: bool
+    found: Discovery, auto: Target, advice: str, *, may_be_empty: bool
 ) -> list[InvalidInput]:
-    """Return the errors for which the gate exits. `advice` says how to supply the settings."""
+    """Return the errors for which the gate exits.
+
+    `advice` says how to supply the settings. With `may_be_empty`, `auto` need not find a server.
+    """
     if not auto[REQUIRED] and (auto[OPTIONAL] or auto[TIMEOUT]):
         # The user wants the application to start in any case.
         return []
-    errors = _errors(found, auto, advice, has_other_targets=has_other_targets)
+    errors = _errors(found, auto, advice, may_be_empty=may_be_empty)
     return list(errors.values())[:MAX_LISTED_SETTINGS]
 
 
 def skipped_errors(
-    found: Discovery, auto: Target, advice: str, *, has_other_targets: bool
+    found: Discovery, auto: Target, advice: str, *, may_be_empty: bool
 ) -> list[Target]:
     """Return a target that the gate skips at once for each error that only `#timeout=` allows.
 
@@ -38,14 +41,14 @@ def skipped_errors(
 
     options = TIMEOUT.given(auto[TIMEOUT]) + ON_TIMEOUT.given("start")
     targets = []
-    for name, error in _errors(found, auto, advice, has_other_targets=has_other_targets).items():
+    for name, error in _errors(found, auto, advice, may_be_empty=may_be_empty).items():
         target = stand_in(error._replace(given=Masked(name or AUTO)), options)
         targets.append(target.replace(found_in=(name,) if name else ()))
     return targets
 
 
 def _errors(
-    found: Discovery, auto: Target, advice: str, *, has_other_targets: bool
+    found: Discovery, auto: Target, advice: str, *, may_be_empty: bool
 ) -> dict[str, InvalidInput]:
     """Return each error by its setting's name. If `auto` finds nothing, that name is empty."""
     broken = {
@@ -59,11 +62,11 @@ def _errors(
     if broken or found.has_server:
         return broken
     is_explained = any(reason.explains_absence for reason in found.skipped.values())
-    if not auto[REQUIRED] and (has_other_targets or is_explained):
+    if not auto[REQUIRED] and (may_be_empty or is_explained):
         return {}
     subject = "auto#required" if auto[REQUIRED] else "auto"
     problem = f"{subject} found no database, cache, queue or search server in the variables"
     if skipped := [f"{name} because {reason}" for name, reason in found.skipped.items()]:
         problem += f", and skipped {', '.join(skipped[:MAX_LISTED_SETTINGS])}"
-    remedy = "give the gate the application's variables (in a pod, env and envFrom)"
-    return {"": InvalidInput(problem, f"{remedy}; {advice}")}
+    kind = ErrorKind.OTHER if auto[REQUIRED] else ErrorKind.NO_SERVER
+    return {"": InvalidInput(problem, advice, kind=kind)}

@@ -1,5 +1,6 @@
 """Prove from the manifests that `auto` will end a gate with status 2."""
 
+from service_precheck.arguments import ALLOW_EMPTY, variable
 from service_precheck.auto.planning.found_targets import Discovery, discover
 from service_precheck.auto.planning.localhost import Surroundings
 from service_precheck.auto.planning.rejections import errors_in
@@ -24,10 +25,16 @@ def proven_errors(container: ResolvedContainer) -> tuple[Rule, list[InvalidInput
     if call.auto is None or (settings := provable_settings(container)) is None:
         return Rule.EMPTY, []
     found = discover_in(call.auto, settings.values, container)
-    errors = errors_in(found, call.auto, "", has_other_targets=bool(call.targets))
+    errors = errors_in(found, call.auto, "", may_be_empty=_may_be_empty(container))
     if any(isinstance(reason, Broken) for reason in found.skipped.values()):
         return Rule.TARGET, [] if settings.may_hide_switch else errors
     return Rule.EMPTY, [] if settings.may_hide_server else errors
+
+
+def _may_be_empty(container: ResolvedContainer) -> bool:
+    call = gate(container)
+    has_option = call.options[ALLOW_EMPTY.name] or variable(ALLOW_EMPTY) in container.environment
+    return bool(call.targets or has_option)
 
 
 def provable_settings(container: ResolvedContainer) -> ShownSettings | None:
@@ -61,7 +68,7 @@ def is_undecided(container: ResolvedContainer) -> bool:
     if has_files and guessed_targets(call.auto, (), container, env_files=call.env_files):
         return False
     found = discover_in(call.auto, container.expanded(), container)
-    return bool(errors_in(found, call.auto, "", has_other_targets=bool(call.targets)))
+    return bool(errors_in(found, call.auto, "", may_be_empty=_may_be_empty(container)))
 
 
 def is_closed(container: ResolvedContainer) -> bool:
