@@ -21,6 +21,8 @@ _READING = {
     *("secondary", "slave", "slaves", "standby", "follower"),
 }
 _WRITING = {"write", "writer", "rw", "primary", "master"}
+# As in `shop.cluster-ro-x.eu-west-1.rds.amazonaws.com` and `shop.reader.postgres.database.azure.com`
+_REPLICA_DOMAINS = ("cluster-ro-", "reader.")
 # The parameters with which libpq, pgJDBC, MongoDB's drivers and others accept a replica
 _ACCEPTS_REPLICA = (
     r"(?i)(target_session_attrs|targetServerType|readPreference)="
@@ -61,10 +63,10 @@ def writes_to(guess: Guess, values: Mapping[str, str]) -> Writes:
 
 
 def _is_replica_host(host: str) -> bool:
-    """Return True for `db-ro`, and for Aurora's `shop.cluster-ro-x.rds.amazonaws.com`."""
+    """Return True for `db-ro`, and for a cloud's endpoint of replicas."""
     label, _, domain = host.partition(".")
     # CloudNativePG's Service `-r` leads to any member.
-    return marks_replica(label) or label.endswith("-r") or domain.startswith("cluster-ro-")
+    return marks_replica(label) or label.endswith("-r") or domain.startswith(_REPLICA_DOMAINS)
 
 
 def _is_for_reading(name: str, value: str) -> bool:

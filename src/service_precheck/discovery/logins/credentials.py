@@ -5,6 +5,7 @@ so these are all the rules:
 
 - A login comes from one prefix: the longest one that has a user or a password. So `DB_READ_HOST`
   uses `DB_PASSWORD`, unless there is a `DB_READ_USER` or a `DB_READ_PASSWORD`.
+- A name may also extend the whole name of a host, as Nextcloud's `REDIS_HOST_PASSWORD` does.
 - A URL's own credentials outrank separate ones. The password of another user never completes it.
 - Sentinels and their primary have separate logins. Only the sentinels' has `SENTINEL` in its names.
 - If nothing else supplies Redis' password, the word in `redis://WORD@cache` counts as one.
@@ -25,7 +26,7 @@ from service_precheck.core.secrets import NO_PASSWORD, Password
 from service_precheck.core.text import listed
 from service_precheck.discovery.servers.addresses import Place
 from service_precheck.discovery.servers.index import ServerIndex
-from service_precheck.discovery.settings.names import Key, key_named
+from service_precheck.discovery.settings.names import Key, Meaning, key_named
 from service_precheck.discovery.settings.prefixes import Prefix, partner_names, prefixes_of
 from service_precheck.discovery.settings.values import Settings, shown
 from service_precheck.net.addresses import one_spelling
@@ -34,6 +35,7 @@ from service_precheck.net.addresses import one_spelling
 _USERS = ("user", "username")
 _PASSWORDS = ("password", "pass", "passwd", "pwd", "pw", "userpassword")
 _PASSWORD_FILES = tuple(f"{ending}file" for ending in _PASSWORDS)
+_OF_LOGIN = _USERS + _PASSWORDS + _PASSWORD_FILES
 _DATABASES = ("database", "databasename", "dbname", "db", "name")
 _AUTH_SOURCES = ("authsource", "authdb", "authenticationdatabase")
 _PRIMARIES = ("master", "mastername", "masterset")
@@ -250,7 +252,7 @@ class _Partners:
     def _prefix_of_login(self) -> Prefix | None:
         """Return the longest prefix that has any part of a login."""
         for prefix in self._of_server:
-            if self._with_values([prefix], _USERS + _PASSWORDS + _PASSWORD_FILES):
+            if self._with_values([prefix], _OF_LOGIN):
                 return prefix
         return None
 
@@ -300,6 +302,9 @@ class _Partners:
 
     def _names(self, prefix: Prefix, endings: Sequence[str]) -> list[str]:
         """Return the partners that exist, even if they are empty."""
+        if self._address.meaning is Meaning.HOST and prefix == self._prefixes.own:
+            of_login = (ending for ending in endings if ending in _OF_LOGIN)
+            endings = (*endings, *(self._address.ending + ending for ending in of_login))
         letters = (name for ending in endings for name in partner_names(prefix, ending))
         others = (self._address.name, _PGPASSFILE)
         return [name for name in self._settings.named(letters) if name not in others]

@@ -288,6 +288,8 @@ def _may_have_later_hosts(connection: Connection) -> bool:
 
 def _in_list(value: str) -> list[Address]:
     """Return the addresses in `a:1,b:2`, in a JSON list, or in `a:1/path?query`."""
+    if value.startswith("//") and not value.endswith(".sock"):
+        raise OutOfReach("it has no scheme before //")
     if value.startswith("/"):
         raise Local(_SOCKET)
     if value.startswith(('["', "['")):

@@ -49,6 +49,7 @@ USUAL_DATABASES = (_BY_PORT[5432], _BY_PORT[3306])
 _SQL_SERVER = _BY_PORT[1433]
 S3 = service_named("s3")
 _PORTS = ("port", "portnumber", "hostport")
+_OF_LOGIN = ("password", "passwordfile", "username", "user", "database", "port")
 _SWITCHED_OFF = "another setting switches it off"
 _URL_WITHOUT_HOST = r"[\w+:-]+://([^/]*@)?([/?]|$)"
 _URL_WITHOUT_PORT = re.compile(r"\w+://[\w.-]+/?")
@@ -112,6 +113,7 @@ def _without_address(settings: Settings, key: Key, unreadable: Skip | None) -> l
     if key.meaning is not Meaning.CREDENTIAL and names_embedded_database(key, value):
         raise Embedded("it names a database without a server")
     is_expected = key.is_address and bool(key.backing_service or key.category)
+    is_expected &= not key.ends_in_product
     if is_expected and not value and key.says_host and _partners(settings, key, "password"):
         raise Skip("it is empty")
     if not (value and (is_expected or (unreadable and has_backing_scheme(value)))):
@@ -172,6 +174,9 @@ def _only_resembles_address(settings: Settings, key: Key, value: str) -> bool:
     """Return True for `TAGS="host=web1 env=prod"`, and for `DB_CONN=postgres` beside `DB_HOST`."""
     if key.says_host:
         return False
+    if key.ends_in_product and re.fullmatch(r"[\w.-]+", value):
+        has_host = _partners(settings, key, "host", "hostname", "url", "uri")
+        return bool(has_host) or not _partners(settings, key, *_OF_LOGIN)
     if not key.is_address:
         is_libpq = kind_of(value).format is Format.LIBPQ
         return is_libpq and not re.search(r"\b(dbname|password) *=", value)
