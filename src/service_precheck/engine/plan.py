@@ -3,7 +3,7 @@
 from enum import Enum, auto
 from typing import Final
 
-from service_precheck.targets.common_options import INTERVAL, SUCCESSES, TIMEOUT
+from service_precheck.targets.common_options import INTERVAL, NEVER_LOCKS, SUCCESSES, TIMEOUT
 from service_precheck.targets.groups import Group
 from service_precheck.targets.options.readiness import SETTLE
 from service_precheck.targets.options.security import (
@@ -74,6 +74,7 @@ class LeafPlan(NodePlan):
         self.longest_attempt: Final = self.attempt_timeout + _settle_seconds(target)
         # Under `not`, a target that refuses the login may still go.
         self.refusal_is_final: Final = self.must_be_ready and target.fails_at_refusal
+        self.never_locks: Final = target[NEVER_LOCKS]
         self.credential_files: Final = _credential_files(target)
         self.gone_causes: Final = target.gone
 

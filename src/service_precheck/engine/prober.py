@@ -238,6 +238,8 @@ class Prober:
         if not isinstance(result, Verdict):
             result = self._explain_defect(leaf, result)
         self.confirmation.note(leaf)
+        if leaf.plan.never_locks and result.cause == Cause.AUTH_REFUSED:
+            result = result.replace(locks_no_account=True)
         if leaf.has_worked and result.cause in _SET_UP_CAUSES:
             result = result.replace(hint="")
         if result.final and not leaf.plan.must_be_ready:
@@ -349,9 +351,9 @@ class Prober:
         interval: float | None,
     ) -> tuple[float, float]:
         """Return the planned and the shortest delay before the next attempt, in seconds."""
-        if leaf.pacing.refusals:
-            # With a `pause`, the application is running, so its user has existed.
-            expects_user = pause is None and _can_retry_login_soon(leaf, verdict)
+        # With a `pause`, the application is running, so its user has existed.
+        expects_user = pause is None and _can_retry_login_soon(leaf, verdict)
+        if leaf.pacing.refusals and not (expects_user and leaf.plan.never_locks):
             wait = schedule.refused_wait(leaf.pacing.refusals, interval, expects_user=expects_user)
             soonest = wait
         elif pause is not None:

@@ -18,7 +18,7 @@ After a refused login, the account may not exist yet, or the password may be wro
 lock an account after a few refusals. So the first five logins come no faster than those of an
 application that the kubelet restarts, and the later ones every 30 s. If the verdict shows that this
 server locks no account, the delays stay short for three minutes, while an operator or a Job may
-still be creating the user.
+still be creating the user. With `#never-locks`, they are those of any other failure in that time.
 
 The user's `--interval` replaces this schedule, but not the delays that keep a server from locking
 an account or blocking an address.

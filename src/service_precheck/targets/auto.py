@@ -5,7 +5,7 @@ from typing import NoReturn
 
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
 
-from .common_options import INTERVAL, OPTIONAL, TIMEOUT
+from .common_options import INTERVAL, NEVER_LOCKS, OPTIONAL, TIMEOUT
 from .groups import AUTO, Node, is_auto
 from .masking import mask
 from .option import Option
@@ -80,6 +80,7 @@ SCHEME = Scheme(
         ),
         OPTIONAL.replace(meaning="report the servers, but do not wait for them"),
         INTERVAL,
+        NEVER_LOCKS.replace(meaning="the servers lock no account, so retry refused logins quickly"),
     ),
     check=_check,
     common=(),

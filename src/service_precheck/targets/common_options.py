@@ -29,7 +29,10 @@ RUNBOOK = Option("runbook", LINK, "the URL of a runbook for outages; the monitor
 ATTEMPT_TIMEOUT = Option("attempt-timeout", DURATION, "the timeout of one attempt")
 SUCCESSES = Option("successes", NUMBER, "how many attempts in a row must succeed", 1)
 INTERVAL = Option("interval", DURATION, "the pause between two attempts")
+NEVER_LOCKS = Option(
+    "never-locks", FLAG, "the server locks no account, so retry a refused login quickly", False
+)
 # The options of a whole dependency. The members of a group cannot have them.
 OUTERMOST = (OPTIONAL, ON_LOST, URGENCY, DESCRIPTION, RUNBOOK)
 # The options that every target has.
-COMMON = (NAME, TIMEOUT, ON_TIMEOUT, *OUTERMOST, ATTEMPT_TIMEOUT, SUCCESSES, INTERVAL)
+COMMON = (NAME, TIMEOUT, ON_TIMEOUT, *OUTERMOST, ATTEMPT_TIMEOUT, SUCCESSES, INTERVAL, NEVER_LOCKS)

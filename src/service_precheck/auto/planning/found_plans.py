@@ -11,7 +11,13 @@ from service_precheck.discovery.servers.search import Guess
 from service_precheck.discovery.settings.values import shown
 from service_precheck.discovery.tls_doubts.same_server import ConnectionIndex
 from service_precheck.targets.auto import REQUIRED
-from service_precheck.targets.common_options import INTERVAL, ON_TIMEOUT, OPTIONAL, TIMEOUT
+from service_precheck.targets.common_options import (
+    INTERVAL,
+    NEVER_LOCKS,
+    ON_TIMEOUT,
+    OPTIONAL,
+    TIMEOUT,
+)
 from service_precheck.targets.groups import Node, map_leaves
 from service_precheck.targets.option import Given
 from service_precheck.targets.target import Target
@@ -62,7 +68,8 @@ def completed(node: Node, share: Guess, server: FoundServer, application: Applic
             target = taking_writes(target, server.users)
         waivers = () if auto[REQUIRED] else tuple(_waivers(target, writes, server, application))
         target = target.replace(found_in=tuple(map(shown, share.settings)), waivers=waivers)
-        return with_plan(target, plan).with_default(INTERVAL, auto[INTERVAL])
+        target = target.with_default(INTERVAL, auto[INTERVAL])
+        return with_plan(target, plan).with_default(NEVER_LOCKS, auto[NEVER_LOCKS])
 
     return map_leaves(node, complete).replace(given=node.given + _options(auto))
 
