@@ -158,10 +158,24 @@ def test_explain(tmp_path: Path) -> None:
     variables = {"REDIS_HOST": "kv", "PGHOST": "shop-0", "KUBERNETES_SERVICE_HOST": "10.96.0.1"}
     variables["HOSTNAME"] = "shop-0"
     lines = call("explain", f"auto#file={file}", env=variables).stdout.splitlines()
-    assert [" ".join(line.split()) for line in lines[1:7]] == [
+    findings = [line for line in lines if line.split()[0] in ("found", "in", "skipped")]
+    assert [" ".join(line.split()) for line in findings] == [
         *("found redis://kv:6379/", "in REDIS_HOST"),
         *("found mongodb://docs:27017/", "in mongo.host"),
         *("skipped PGHOST: it names this pod", "skipped 1 variable of service links"),
+    ]
+
+
+def test_explain_prints_the_plan() -> None:
+    """It has the steps in their order, what the server must do, and when the gate goes on."""
+    lines = call("explain", env={"REDIS_HOST": "kv", "REDIS_PASSWORD": "tulip7"}).stdout
+    assert [" ".join(line.split()) for line in lines.splitlines()[3:9]] == [
+        "attempt ask without credentials, to confirm the protocol",
+        "log in",
+        "if the certificate is unverified, ask without credentials",
+        "server must take writes",
+        "answer before it gets the password",
+        "goes on after 1 min if a worker may have to empty it",
     ]
 
 

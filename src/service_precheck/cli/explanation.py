@@ -7,9 +7,10 @@ the resolver's plan for a name.
 import os
 from collections.abc import Iterable, Iterator
 
+from service_precheck.auto.plan import Step
 from service_precheck.auto.planning.found_targets import Discovery, settings_behind
 from service_precheck.auto.probes.procedure import plan_of
-from service_precheck.core.causes import Cause
+from service_precheck.core.causes import WRITE_CAUSES, Cause
 from service_precheck.core.errors import InvalidInput, NotReady
 from service_precheck.core.text import counted, seconds
 from service_precheck.discovery.servers.search import is_loopback
@@ -28,8 +29,10 @@ from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.readiness import SRV
 from service_precheck.targets.options.security import UNIX_SOCKET
 from service_precheck.targets.query import masked_query
-from service_precheck.targets.target import Target
+from service_precheck.targets.requirements import Must
+from service_precheck.targets.target import NOBODY, Target
 from service_precheck.targets.values import write_duration
+from service_precheck.targets.waivers import Waiver
 
 # Show the delay between two attempts after these waiting times, in seconds.
 SAMPLE_SECONDS = (10.0, 60.0, 600.0, 3600.0)
@@ -70,6 +73,7 @@ def explained_auto(
         if all(is_loopback(target.host) for target in leaves(node)):
             yield _line("note", "if nothing listens at localhost, the gate may go on without it")
         yield from _withheld(next(leaves(node)))
+        yield from _plan(node)
     if not found.targets:
         yield _line("found", f"nothing; {advice}")
     for name, reason in found.skipped.items():
@@ -82,6 +86,34 @@ def explained_auto(
     else:
         yield _line("ready proves", "each server answers, and does not report that it is read-only")
     yield from _options(auto)
+
+
+def _plan(node: Node) -> Iterator[str]:
+    """Yield the steps of an attempt, what the server must do, and when the gate goes on anyway."""
+    targets = list(leaves(node))
+    steps = {step for target in targets for step in plan_of(target).steps}
+    yield from _lines("attempt", (step for step in Step if step in steps))
+    required = {must for target in targets for must in target.must if _can_fail(target, must)}
+    yield from _lines("server must", (must for must in Must if must in required))
+    waivers = (waiver for target in targets for waiver in target.waivers if _fits(target, waiver))
+    yield from _lines("goes on", dict.fromkeys(map(_waiver, waivers)))
+
+
+def _can_fail(target: Target, must: Must) -> bool:
+    """Return False for the question about writes, if a probe has no way to ask it."""
+    return must is not Must.TAKE_WRITES or any(
+        cause in WRITE_CAUSES for cause in target.scheme.causes
+    )
+
+
+def _fits(target: Target, waiver: Waiver) -> bool:
+    """Return False if a probe never reports the causes of a waiver."""
+    causes = (*target.scheme.causes, *NOBODY, Cause.NO_REPLY, Cause.LOCAL)
+    return any(cause in waiver.causes for cause in causes)
+
+
+def _waiver(waiver: Waiver) -> str:
+    return f"after {seconds(waiver.seconds)} if {waiver.reason}"
 
 
 def _withheld(target: Target) -> Iterator[str]:
@@ -155,6 +187,8 @@ def _target(target: Target, files: Files) -> Iterator[str]:
         yield _line("does not prove", "that it accepts a login; tcp:// checks only the port")
     else:
         yield from _proof(target)
+    if target.procedure:
+        yield from _plan(target)
     yield from _options(target)
     yield from _schedule(target)
     if scheme.name == "mongodb" and target[SRV]:
