@@ -25,6 +25,7 @@ from tests.auto.simulated import (
 from tests.discovery.examples import LOGIN, SHOP, nodes
 from tests.engine.simulated import DOWN, UP
 
+NO_FILE = Verdict(Cause.LOCAL, "lacks the file", client_may_fix=True)
 EXCEPTIONS = [
     (f"{DB} | NATS_URL=nats://old", {"old": NO_NAME}, "leftover"),
     (f"{DB} | KAFKA_BROKERS=a:9092,b:9092", {9092: NO_NAME}, "leftover"),
@@ -37,7 +38,7 @@ EXCEPTIONS = [
     (DB, {"db": lambda time: SILENT if time else CREATABLE}, "may create the database"),
     (f"DB_HOST=db | {LOGIN}", {5432: CREATABLE, 3306: DOWN}, "may create the database"),
     ("REDIS_URL=redis://cache", {"cache": FULL}, "a worker"),
-    (DB, {"db": Verdict(Cause.LOCAL, "lacks the file", client_may_fix=True)}, "write that file"),
+    (f"{DB}?sslmode=verify-ca&sslrootcert=/ca", {"db": NO_FILE}, "write that file"),
     ("MEMCACHED_HOST=cache", {"cache": DOWN}, "Memcached"),
     (f"{DB} | REPORTS_DB_URL=postgres://a:b@olap/shop", {"olap": READ_ONLY}, "a replica"),
     (f"{DB} | LEGACY_DB_URL=mysql://a:b@olap/shop", {"olap": READ_ONLY}, "a replica"),
@@ -195,6 +196,8 @@ def test_two_databases_share_the_pace_of_one_account():
         (f"READ_DATABASE_URL={SHOP}", Writes.NO),
         ("REDIS_REPLICA_HOST=cache", Writes.NO),
         ("DB_HOST=db-ro", Writes.NO),
+        ("DB_HOST=shop.reader.postgres.database.azure.com", Writes.NO),
+        ("DB_HOST=shop.writer.postgres.database.azure.com", Writes.YES),
         ("DB_HOST=shop-r.shop.svc", Writes.NO),
         ("DB_HOST=shop.cluster-ro-abc.eu-west-1.rds.amazonaws.com", Writes.NO),
         (f"{DB}?target_session_attrs=prefer-standby", Writes.NO),
@@ -244,3 +247,11 @@ def test_a_list_for_readers_cannot_replace_the_primary():
     writer, readers = nodes("PG_HOST=db | PG_READ_HOST=db,db2", "auto")
     assert (writer.host, writer.expects_writes) == ("db", True)
     assert [target.host for target in leaves(readers)] == ["db", "db2"]
+
+
+@pytest.mark.parametrize(("target", "waited"), [("auto#never-locks", 13), ("auto", 30)])
+def test_a_late_user_where_nothing_locks(target, waited):
+    """The option of `auto` applies to each server."""
+    refused = Verdict(Cause.AUTH_REFUSED, "refuses the login")
+    ended = outcome(DB, {"db": lambda time: UP if time > 12 else refused}, target)
+    assert waited - 1 <= ended.waited <= waited

@@ -42,6 +42,12 @@ LOGINS = {
         "mongodb://app:pw@a:27017/shop?authSource=admin",
     "REDIS_URL=redis://kv | REDIS_PASSWORD=pw | REDIS_DB=3": "redis://:pw@kv:6379/3",
     "REDIS_HOST=kv | REDIS_USERNAME=null | REDIS_PASSWORD=a b#c ": "redis://:a b%23c%20@kv:6379/",
+    "REDIS_HOST=kv | REDIS_HOST_PORT=7 | REDIS_HOST_PASSWORD=pw": "redis://:pw@kv:7/",
+    "REDIS_HOST=kv | REDIS_HOST_USER=app | REDIS_HOST_PASSWORD=pw": "redis://app:pw@kv:6379/",
+    "APP_DB_POSTGRES=db | APP_DB_USERNAME=app | APP_DB_PASSWORD=pw | APP_DB_DATABASE=shop": SHOP,
+    "APP_DB_MYSQL=db | APP_DB_PORT=7 | APP_DB_USERNAME=app | APP_DB_PASSWORD=pw":
+        "mysql://app:pw@db:7/",
+    "DB_POSTGRES=postgres://app@db/shop | DB_POSTGRES_PASSWORD=pw": SHOP,
     "REDIS_SENTINEL_NODES=a:26379 | REDIS_SENTINEL_MASTER=main | REDIS_PASSWORD=pw"
     " | REDIS_SENTINEL_PASSWORD=other":
         "redis://:pw@a:26379/#sentinel=main#sentinel-password=other",
@@ -437,3 +443,42 @@ def test_explain(target: str) -> None:
     output = call("explain", target, env=settings).stdout
     assert "DB_HOST, DB_PORT, DB_USER, DB_PASSWORD, DB_NAME, DB_SSL\n" in output
     assert "hunter2" not in output
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        "REDIS_HOST=kv | REDIS_HOST_PASSWORD=pw | REDIS_PASSWORD=other",
+        "REDIS_CACHE_HOST=kv | REDIS_HOST_PASSWORD=pw",
+        "REDIS_READ_HOST=kv | REDIS_HOST_PASSWORD=pw",
+        "APP_DB_MYSQL=a | APP_DB_POSTGRES=b | APP_DB_USERNAME=app | APP_DB_PASSWORD=pw",
+        "REDMINE_DB_MYSQL=db | REDMINE_DB_PASSWORD=pw",
+    ],
+)
+def test_the_names_of_images_leave_a_doubt(settings: str) -> None:
+    """The gate waits for each server, but sends no password that may be another one's."""
+    targets = [target for node in nodes(settings, "auto") for target in leaves(node)]
+    assert targets
+    assert not any(target.has_password() for target in targets)
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        "DB_POSTGRES=shop | HOST_POSTGRES=db",
+        "USE_DB_MYSQL=true",
+        "USE_DB_MYSQL=$(SWITCH)",
+        "DB_MYSQL=shop | DB_PASSWORD=pw | DB_URL=sqlite:///shop.db",
+        "CACHE_REDIS=kv | CACHE_PASSWORD=pw",
+    ],
+)
+def test_a_name_that_only_ends_in_a_product(settings: str) -> None:
+    """Its value may be a switch or a database's name, for which the gate would wait for ever."""
+    assert [node.name for node in nodes(settings, "auto", "api:80")] == ["api:80"]
+
+
+def test_a_url_without_its_scheme() -> None:
+    """node-redis accepts this form, so the application may be healthy."""
+    shown = call("explain", env={"REDIS_URL": "//kv:6379"}).stdout
+    assert "REDIS_URL: it has no scheme" in shown
+    assert "exits with status 2" not in shown

@@ -415,6 +415,15 @@ def test_nothing_hastens_a_lock(sim: Simulation, settings: dict[str, float]) -> 
     assert sim.probed["a"] == pytest.approx([0, 10, 30, 70])
 
 
+def test_never_locks(sim: Simulation) -> None:
+    """The user knows that refusals are harmless. After three minutes, the password is wrong."""
+    sim.returns("a", Verdict(Cause.AUTH_REFUSED, "login refused"))
+    sim.run("x://a#never-locks", timeout=300.0)
+    pauses = [(start, end - start) for start, end in pairwise(sim.probed["a"])]
+    assert max(pause for start, pause in pauses if start < 180) < 1
+    assert next(pause for start, pause in pauses if start > 181) == pytest.approx(30)
+
+
 def test_an_outage_does_not_reset_the_pace(sim: Simulation) -> None:
     """The server remembers the refusals, too."""
     refused = Verdict(Cause.AUTH_REFUSED, "login refused")

@@ -14,7 +14,7 @@ class SkipReason(StrEnum):
 
     LEFTOVER = "its setting seems to be a leftover"
     CREATED_BY_APPLICATION = "the application may create the database"
-    SECOND_ACCOUNT = "the application may prepare the database with its second account"
+    SECOND_ACCOUNT = "a second account may prepare the database"
     WRITTEN_BY_COMMAND = "the command may write that file"
     STARTED_LATER = "this pod may start that server later"
     EMPTIED_BY_WORKER = "a worker may have to empty it"

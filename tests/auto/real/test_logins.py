@@ -10,7 +10,7 @@ import pytest
 import redis
 
 from harness import clickhouse
-from harness.attempts import ask_with
+from harness.attempts import ask_with, single
 from harness.fixtures import Enter
 from harness.process import CLI, Gate, run
 from harness.protocols.amqp.server import RabbitMQ
@@ -22,6 +22,7 @@ from harness.protocols.s3.server import MinIO
 from harness.tls import Authority
 from service_precheck import Monitor
 from service_precheck.core.causes import Cause
+from service_precheck.targets.waivers import SkipReason
 from tests.monitor.running import until
 from tests.protocols.elasticsearch.opensearch_security import SecuredOpenSearch
 
@@ -312,3 +313,16 @@ def test_an_object_store() -> None:
         variables = {"S3_ENDPOINT": f"http://{server.place}"}
         until(lambda: ask_with("env(S3_ENDPOINT)/", **variables).cause == "forbidden")
         until(lambda: ask_with("env(S3_ENDPOINT)", **variables).ready)
+
+
+def test_a_database_that_a_second_account_creates() -> None:
+    """The waiver has the causes with which MariaDB refuses a missing user or database."""
+    with MariaDB() as server:
+        variables = login("MYSQL", server.place, DATABASE="files") | {"DB_ROOT_PASSWORD": "x"}
+        (waiver, *_) = single("auto", variables).waivers
+        assert waiver.reason is SkipReason.SECOND_ACCOUNT
+        assert cause(variables) in waiver.causes
+        server.sql(f"CREATE USER app IDENTIFIED BY '{PASSWORD}'")
+        assert cause(variables) in waiver.causes
+        server.sql("CREATE DATABASE files", "GRANT ALL ON files.* TO app")
+        assert cause(variables) is None

@@ -7,18 +7,19 @@ could be an outage that the gate has caused. After any other failure, the gate h
 from collections.abc import Iterator
 
 from service_precheck.core.causes import LOOKUP_CAUSES, WRITE_CAUSES, Cause
+from service_precheck.targets.options.security import CA
 from service_precheck.targets.target import Target
 from service_precheck.targets.waivers import Condition, SkipReason, Waiver
 
 from .writers import Writes
 
 _ANY_CAUSE = frozenset(Cause)
-_OF_EVERY_GUESS = (
+_CREATABLE = (
     Waiver(SkipReason.CREATED_BY_APPLICATION, [Cause.NO_SUCH_DATABASE], Condition.CLIENT_MAY_FIX),
     # After its server has refused a database, PgBouncer lets the clients for it wait.
     Waiver(SkipReason.CREATED_BY_APPLICATION, [Cause.NO_REPLY], Condition.CONTINUES),
-    Waiver(SkipReason.WRITTEN_BY_COMMAND, [Cause.LOCAL], Condition.CLIENT_MAY_FIX),
 )
+_NO_AUTHORITY = Waiver(SkipReason.WRITTEN_BY_COMMAND, [Cause.LOCAL], Condition.CLIENT_MAY_FIX)
 _FULL = Waiver(SkipReason.EMPTIED_BY_WORKER, [Cause.ALARM], Condition.CLIENT_MAY_FIX)
 # The user of a written `HOST:PORT` may want no more than an open port.
 OF_WRITTEN_PORT = (
@@ -29,10 +30,11 @@ OF_WRITTEN_PORT = (
 
 
 def of_guess(target: Target) -> tuple[Waiver, ...]:
-    """Return the waivers that depend only on the kind of a server."""
+    """Return the waivers that depend only on the target itself."""
     if target.scheme.name == "memcached":
         return (Waiver(SkipReason.MEMCACHED, _ANY_CAUSE),)
-    return _OF_EVERY_GUESS
+    creatable = _CREATABLE if target.scheme.name in ("postgresql", "mysql") else ()
+    return (*creatable, _NO_AUTHORITY) if target.has(CA) else creatable
 
 
 def second_account(target: Target) -> Waiver:
