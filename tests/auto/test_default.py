@@ -7,6 +7,7 @@ import pytest
 from harness.process import call
 from service_precheck import UsageError, check, wait
 from service_precheck.cli import gate
+from service_precheck.reading import expanded, parse_all
 from tests.discovery.examples import nodes, variables
 
 REDIS = "REDIS_URL=redis://cache"
@@ -75,6 +76,43 @@ def test_no_server_is_an_error(settings):
     assert len(nodes(settings, "auto", "api:80")) == 1
     assert [node.name for node in nodes(settings, "auto#timeout=3m")] == ["auto"]
     assert not nodes(settings, "auto#optional")
+
+
+@pytest.mark.parametrize(
+    ("words", "settings", "expected"),
+    [
+        (["--allow-empty", "auto", "--", "my-app"], "TZ=UTC", []),
+        (["auto", "--", "my-app"], "PRECHECK_ALLOW_EMPTY=true", []),
+        (["--allow-empty", "auto#timeout=1m"], "TZ=UTC", []),
+        (["--allow-empty", "auto", "--", "my-app"], REDIS, ["redis://cache:6379/"]),
+        (["--allow-empty", "auto#required"], "TZ=UTC", 2),
+        (["--allow-empty", "auto"], "DB_HOST=$(PG_HOST)", 2),
+    ],
+)
+def test_auto_may_find_nothing(words, settings, expected):
+    """An image for others must start before its setup wizard, but not with a broken address."""
+    assert awaited(words, settings) == expected
+
+
+def test_the_note_about_nothing():
+    """The gate says that it protects nothing."""
+    root = expanded(parse_all([("auto", "")]), {}, may_be_empty=True)
+    assert "found no database" in root.notes[0]
+
+
+@pytest.mark.parametrize("has_command", [True, False])
+def test_the_advice_for_no_server(has_command, capfd):
+    """A command gets the gate's own variables, so none can be missing."""
+    assert awaited(["--", "my-app"] if has_command else [], "TZ=UTC") == 2
+    error = " ".join(capfd.readouterr().err.split())
+    assert ("write --allow-empty auto" in error) == has_command
+    assert ("give the gate the application's variables" in error) != has_command
+
+
+def test_a_command_without_a_target(capfd):
+    """`--allow-empty` alone is for an empty list, so the gate says what is missing."""
+    assert awaited(["--allow-empty", "--", "my-app"]) == []
+    assert "add auto" in " ".join(capfd.readouterr().err.split())
 
 
 @pytest.mark.parametrize("function", [wait, check])
@@ -150,12 +188,24 @@ def test_a_broken_address_is_an_error(settings, words):
         nodes(f"{settings} | {REDIS}", "auto", "api:80")
     way_out = f"auto#ignore={settings.partition('=')[0]}"
     assert words in str(error.value)
-    assert way_out in str(error.value)
+    if not settings.startswith(("DB_", "DATABASE_")):
+        assert way_out in str(error.value)
     assert "tulip7" not in str(error.value)
     assert len(nodes(f"{settings} | {REDIS}", "auto", way_out)) == 1
     assert not nodes(settings, way_out)
     assert len(nodes(f"{settings} | {REDIS}", "auto#timeout=3m")) == 2
     assert "exits with status 2" in call("explain", env=variables(settings)).stdout
+
+
+@pytest.mark.parametrize(
+    ("more", "is_offered"),
+    [(REDIS, False), ("PGHOST=db", True), ("DATABASE_URL=sqlite:///shop.db", True)],
+)
+def test_no_error_proposes_to_ignore_the_only_database(more, is_offered):
+    """The application would start without any."""
+    with pytest.raises(UsageError) as error:
+        nodes(f"DB_HOST=$(PG_HOST) | {more}", "auto")
+    assert ("auto#ignore=DB_HOST" in str(error.value)) == is_offered
 
 
 def test_too_many_servers_are_an_error():

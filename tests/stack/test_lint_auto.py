@@ -144,7 +144,7 @@ def test_a_hook_before_its_database(variables: Json, targets: str, level: str) -
     startup = graph_of(client({"DB_HOST": "db"} | variables, targets, hook), *SERVERS)
     (finding,) = findings(startup)
     assert (finding.level, finding.rule) == (level, "cycle")
-    assert finding.remedy.endswith("add the target auto#ignore=DB_HOST")
+    assert "#ignore=" not in finding.remedy
     assert bool(Graph(startup.stack).blocked) == (level == "error")
 
 
@@ -211,3 +211,11 @@ def test_variables_from_a_file(arguments, expected):
     """The file may set any variable, and `lint` does not look for it on this machine."""
     gate = {"name": "gate", "image": "service-precheck", "args": arguments}
     assert verdicts(with_pod(workload("web"), initContainers=[gate])) == expected
+
+
+def test_a_hook_may_ignore_a_second_database() -> None:
+    """Only the advice for the only database lacks this way out."""
+    hook = workload("keys", kind="Job", hook="pre-install")
+    variables = {"DB_HOST": "db", "DB_PASSWORD": "pw", "DATABASE_URL": "mysql://a:b@db.example.com"}
+    (finding,) = findings(graph_of(client(variables, "auto", hook), *SERVERS))
+    assert finding.remedy.endswith("add the target auto#ignore=DB_HOST")

@@ -79,6 +79,8 @@ def test_hidden_and_replaced_values(build, variables: Json, expected: list[str])
         ({"PRECHECK_ALLOW_EMPTY": "true"}, [], False),
         ({"PRECHECK_TARGETS": "file:///"}, [], False),
         ({}, ["--allow-empty"], False),
+        ({}, ["--allow-empty", "auto"], False),
+        ({"PRECHECK_ALLOW_EMPTY": "true"}, ["auto"], False),
         ({}, ["auto", "file:///"], False),
         ({}, ["auto#required", "file:///"], True),
         ({}, ["auto#timeout=1m"], False),
@@ -124,7 +126,7 @@ def test_a_broken_address_in_a_secret() -> None:
     secret = manifest("Secret", "login", stringData={"value": "mysql://app:hunter2@$(HOST)/shop"})
     (finding,) = findings(graph_of(injected({"DATABASE_URL": HIDDEN}), secret))
     assert "DATABASE_URL" in finding.problem
-    assert finding.remedy.endswith("auto#ignore=DATABASE_URL")
+    assert finding.remedy.startswith("define NAME before it")
     assert "hunter2" not in finding.problem + finding.remedy
 
 

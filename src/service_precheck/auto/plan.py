@@ -64,6 +64,7 @@ class Plan(NamedTuple):
     is_bare: True for `env(NAME)` without any option.
     is_written_port: True for a `HOST:PORT` that the user has written.
     is_main: True if the server is in the application's main setting of its kind.
+    may_be_ignored: True if a hint may propose to start without the server.
     inherited_from: for a written target that must take writes, the settings that it replaces.
     """
 
@@ -76,6 +77,7 @@ class Plan(NamedTuple):
     is_bare: bool = False
     is_written_port: bool = False
     is_main: bool = False
+    may_be_ignored: bool = False
     inherited_from: tuple[str, ...] = ()
 
     @property

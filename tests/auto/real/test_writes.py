@@ -238,9 +238,10 @@ def test_asking_for_more_at_a_standby(postgresql, options):
     with postgresql.standby() as standby:
         status, output = beside_auto(options, pg(standby))
         assert status == 1
-        assert "add the target auto#ignore=SERVER_URL" in output
-        targets = ("auto#ignore=SERVER_URL", f"env(SERVER_URL){options}")
-        assert run("check", *targets, env={"SERVER_URL": pg(standby)}, command=CLI).status == 0
+        assert "add the target env(SERVER_URL)" in output
+        for way_out in ("env(SERVER_URL)", "auto#ignore=SERVER_URL"):
+            targets = ("auto", way_out, f"env(SERVER_URL){options}")
+            assert run("check", *targets, env={"SERVER_URL": pg(standby)}, command=CLI).status == 0
 
 
 @pytest.mark.parametrize("kind", [MariaDB, MySQL])

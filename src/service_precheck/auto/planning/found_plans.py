@@ -45,11 +45,13 @@ class FoundServer(NamedTuple):
 
     users: those of its logins.
     has_password: True even if the gate cannot use it.
+    is_only_database: True if no other server could have the application's data.
     """
 
     guess: Guess
     users: set[str]
     has_password: bool
+    is_only_database: bool
 
 
 def completed(node: Node, share: Guess, server: FoundServer, application: Application) -> Node:
@@ -63,6 +65,8 @@ def completed(node: Node, share: Guess, server: FoundServer, application: Applic
             steps=(*plan.steps, Step.ANSWER_UNVERIFIED) if plan.logs_in else plan.steps,
             verification=plan.verification._replace(awaits_file=caller is Caller.GATE_WITH_COMMAND),
             is_main=writes is Writes.YES,
+            # The monitor's application has already started.
+            may_be_ignored=not server.is_only_database and caller is not Caller.MONITOR,
         )
         if writes is not Writes.NO:
             target = taking_writes(target, server.users)
@@ -71,7 +75,8 @@ def completed(node: Node, share: Guess, server: FoundServer, application: Applic
         target = target.with_default(INTERVAL, auto[INTERVAL])
         return with_plan(target, plan).with_default(NEVER_LOCKS, auto[NEVER_LOCKS])
 
-    return map_leaves(node, complete).replace(given=node.given + _options(auto))
+    node = map_leaves(node, complete)
+    return node.replace(given=node.given + _options(auto))
 
 
 def _waivers(

@@ -31,6 +31,7 @@ from .inherited_writes import keeping_writes
 from .localhost import Surroundings, reason_to_skip
 from .passwords import Asker, Spare, decide
 from .replacements import LISTED, is_listed, places_of, replaced_by, with_doubt_from
+from .writers import Writes, writes_to
 
 
 class Discovery(NamedTuple):
@@ -40,12 +41,14 @@ class Discovery(NamedTuple):
     skipped: the reason for each setting that seems to be about a server, but yields no target.
     service_links: how many variables Kubernetes has set for Services.
     written: the user's other targets, with what they keep of the guesses that they replace.
+    has_database: True if some setting names a usable one.
     """
 
     targets: tuple[Node, ...]
     skipped: dict[str, Skip]
     service_links: int
     written: tuple[Node, ...]
+    has_database: bool
 
     @property
     def has_server(self) -> bool:
@@ -86,6 +89,8 @@ def discover(
         if reason := reason_to_skip(guess, where, auto, has_password=_has_password(guess, index)):
             guesses.remove(guess)
             skipped |= dict.fromkeys(map(shown, guess.settings), reason)
+    # This includes those that written targets have replaced.
+    every_guess = search(index.servers, auto[IGNORE], (), pod).guesses if own else guesses
     has_local_server = any(isinstance(reason, Local) for reason in skipped.values())
     application = Application(auto, index, where, has_local_server)
     nodes: list[Node] = []
@@ -97,14 +102,24 @@ def discover(
             continue
         logins = [(share, with_doubt_from(same, server)) for share, server in logins]
         users = {server.connections[0].user for _, server in logins}
-        found = FoundServer(guess, users, _has_password(guess, index))
+        is_only = not has_local_server and _is_only_database(guess, every_guess, index)
+        found = FoundServer(guess, users, _has_password(guess, index), is_only)
         built = _built(guess, logins, auto, index, asker)
         nodes += (completed(node, share, found, application) for share, node in built)
     names = {name for name, reason in skipped.items() if isinstance(reason, Replaced)}
     if names and not auto[OPTIONAL]:
-        all_guesses = search(index.servers, auto[IGNORE], (), pod).guesses
-        own = keeping_writes(own, all_guesses, names, auto, index)
-    return Discovery(tuple(nodes), skipped, settings.service_links, own)
+        own = keeping_writes(own, every_guess, names, auto, index)
+    has_database = has_local_server or any(guess.is_database for guess in every_guess)
+    return Discovery(tuple(nodes), skipped, settings.service_links, own, has_database)
+
+
+def _is_only_database(guess: Guess, guesses: list[Guess], index: ConnectionIndex) -> bool:
+    """Return True for a database if all others are replicas."""
+    others = (other for other in guesses if other.places != guess.places and other.is_database)
+    primaries = (
+        other for other in others if writes_to(other, index.settings.values) is not Writes.NO
+    )
+    return guess.is_database and not any(primaries)
 
 
 def _has_password(guess: Guess, index: ConnectionIndex) -> bool:

@@ -1,8 +1,10 @@
 """Decide whether the findings of `auto` are an error. A gate that checks nothing must not open."""
 
 from service_precheck.auto.advice import ignore_advice
+from service_precheck.catalogue.rows import Category
 from service_precheck.core.errors import ErrorKind, InvalidInput, Masked
 from service_precheck.discovery.servers.addresses import Broken
+from service_precheck.discovery.settings.names import key_named
 from service_precheck.targets.auto import REQUIRED
 from service_precheck.targets.common_options import ON_TIMEOUT, OPTIONAL, TIMEOUT
 from service_precheck.targets.groups import AUTO
@@ -52,10 +54,7 @@ def _errors(
 ) -> dict[str, InvalidInput]:
     """Return each error by its setting's name. If `auto` finds nothing, that name is empty."""
     broken = {
-        name: InvalidInput(
-            f"auto cannot use {name}: {reason}",
-            f"{reason.advice}; if the application does not use it, {ignore_advice([name])}",
-        )
+        name: InvalidInput(f"auto cannot use {name}: {reason}", _repair(name, reason, found))
         for name, reason in found.skipped.items()
         if isinstance(reason, Broken)
     }
@@ -70,3 +69,12 @@ def _errors(
         problem += f", and skipped {', '.join(skipped[:MAX_LISTED_SETTINGS])}"
     kind = ErrorKind.OTHER if auto[REQUIRED] else ErrorKind.NO_SERVER
     return {"": InvalidInput(problem, advice, kind=kind)}
+
+
+def _repair(name: str, reason: Broken, found: Discovery) -> str:
+    """Return the advice for a broken address. Nobody should ignore that of the only database."""
+    key = key_named(name)
+    category = key.backing_service.category if key.backing_service else key.category
+    if category is Category.DATABASE and not found.has_database:
+        return reason.advice
+    return f"{reason.advice}; if the application does not use it, {ignore_advice([name])}"

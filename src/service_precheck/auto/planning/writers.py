@@ -21,7 +21,7 @@ _READING = {
     *("secondary", "slave", "slaves", "standby", "follower"),
 }
 _WRITING = {"write", "writer", "rw", "primary", "master"}
-# As in `shop.cluster-ro-x.eu-west-1.rds.amazonaws.com` and `shop.reader.postgres.database.azure.com`
+# As in Aurora's `shop.cluster-ro-x.rds.amazonaws.com`, or `shop.reader.postgres.database.azure.com`
 _REPLICA_DOMAINS = ("cluster-ro-", "reader.")
 # The parameters with which libpq, pgJDBC, MongoDB's drivers and others accept a replica
 _ACCEPTS_REPLICA = (

@@ -26,7 +26,10 @@ def with_hint(target: Target, plan: Plan, attempt: Attempt, failure: Verdict) ->
         failure = _with_place(failure, f"the target {target.scheme.name}://{target.where()}")
         failure = _with_more(failure, f"to check only the port, write tcp://{target.where()}")
     if plan.inherited_from and failure.cause in WRITE_CAUSES:
-        way_out = advice.ignore_advice(plan.inherited_from)
+        # A bare `env(NAME)` drops the question, and `#ignore=` drops the guess that has asked it.
+        name = plan.inherited_from[0]
+        is_nameable = advice.can_be_named(name)
+        way_out = f"add the target env({name})" if is_nameable else advice.ignore_advice([name])
         return _with_more(failure, f"if the application only reads here, {way_out}")
     return failure
 
@@ -75,6 +78,8 @@ def _with_way_out(target: Target, plan: Plan, attempt: Attempt, failure: Verdict
         if failure.cause in _OF_SETTINGS and plan.is_main:
             # Dropping the server would only hide the wrong setting.
             return failure
+    if not plan.may_be_ignored:
+        return failure
     way_out = f"if the application can start without it, {advice.ignoring(target)}"
     return _with_more(failure, way_out)
 

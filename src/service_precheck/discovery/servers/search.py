@@ -7,10 +7,12 @@ from fnmatch import fnmatchcase
 from typing import NamedTuple
 
 from service_precheck.catalogue.lookup import service_named
+from service_precheck.catalogue.rows import Category
 from service_precheck.connections.connection import Connection
 from service_precheck.connections.demands import Demands, Tls
 from service_precheck.connections.hosts import Host
 from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
+from service_precheck.discovery.settings.names import key_named
 from service_precheck.discovery.settings.values import shown
 from service_precheck.net.addresses import host_port, is_address
 
@@ -54,6 +56,14 @@ class Guess(NamedTuple):
     def is_localhost(self) -> bool:
         """True if all addresses are those of `localhost`."""
         return all(map(is_loopback, self.hosts))
+
+    @property
+    def is_database(self) -> bool:
+        """True for a database, but not for a search server or another one that speaks HTTP."""
+        service = self.addresses[0].service
+        if service is None:
+            return any(key_named(name).category is Category.DATABASE for name in self.settings)
+        return service.category is Category.DATABASE and not service.serves_http
 
     @property
     def is_cache(self) -> bool:

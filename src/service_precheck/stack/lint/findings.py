@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from service_precheck.auto.advice import ignoring
+from service_precheck.auto.probes.procedure import plan_of
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.waits import ContainerWait
@@ -118,13 +119,14 @@ def missing(client: Object, action: str, what: str, near: list[str], *, is_sure:
 
 
 def about_guess(finding: Finding, wait: ContainerWait) -> Finding:
-    """Return a finding about a target of `auto`, with the option that drops it.
+    """Return a finding about a target of `auto`, with the option that may drop it.
 
     It is only a warning if the target is optional.
     """
-    separator = " If" if finding.remedy.endswith("?") else "; if"
-    advice = ignoring(next(leaves(wait.node)))
-    remedy = f"{finding.remedy}{separator} it does not need this server, {advice}"
+    target, remedy = next(leaves(wait.node)), finding.remedy
+    if plan_of(target).may_be_ignored:
+        separator = " If" if remedy.endswith("?") else "; if"
+        remedy += f"{separator} it does not need this server, {ignoring(target)}"
     level = Level.WARNING if wait.node[OPTIONAL] else finding.level
     return replace(finding, level=level, remedy=remedy)
 
