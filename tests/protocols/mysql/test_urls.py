@@ -33,6 +33,7 @@ ONE = "mysql://app:pw@db/shop"
         ("mariadb+pymysql://app:pw@db/shop?ssl_verify_cert=true", f"{ONE}#tls=require"),
         ("r2dbcs:mysql://app:pw@db/shop", f"{ONE}#tls=require"),
         ("jdbc:mysql://app:pw@db/shop?requireSSL=yes", f"{ONE}#insecure"),
+        ("jdbc:mysql://db/shop ?user=app &password=pw & requireSSL=yes", f"{ONE}#insecure"),
         ("app:pw@tcp(db)/shop?tls=0", f"{ONE}#tls=off"),
         ("app:pw@tcp(db)/shop?tls=1", f"{ONE}#tls=require"),
         ("app:pw@tcp(db)/shop?tls=custom#ca=/ca", f"{ONE}#ca=/ca"),

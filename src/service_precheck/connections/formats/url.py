@@ -44,6 +44,9 @@ def split(text: Text, kind: Kind) -> Parts:
     if kind.format is Format.JDBC and kind.driver == "mariadb":
         decode = str
     elif kind.format is Format.JDBC and kind.service in ("mysql", "postgresql"):
+        if kind.service == "mysql":
+            # Connector/J trims the database and each parameter, so YAML may fold its URL.
+            text = Text.join(text.split(r" +(?=[?&])|(?<=[?&]) +"))
         text = text.replace("+", " ")
     url = cut(text, kind)
     user, password = url.userinfo.cut(":")
