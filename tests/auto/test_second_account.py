@@ -21,6 +21,7 @@ OTHER = "OLAP_DB_HOST=olap | OLAP_DB_PORT=5432"
     [
         f"{SEAFILE} | INIT_SEAFILE_MYSQL_ROOT_PASSWORD=tulip7",
         f"{MYSQL} | DB_ROOT_PASSWD=tulip7",
+        "MYSQL_HOST=db | MYSQL_USER=app | MYSQL_PASS=pw | MYSQL_ROOT_PASS=tulip7",
         f"{MYSQL} | DB_PASSWORD_ROOT=tulip7",
         f"{MYSQL} | DB_ROOT_PASSWORD_FILE=/tulip7",
         f"DB_HOST=db | {LOGIN} | DB_ADMIN_USER=boss | DB_ADMIN_PASSWORD=tulip7",

@@ -268,7 +268,8 @@ ADVICE = {
         "permission `rds-db:connect`, and that the database and its user allow IAM logins.",
         pod="After a Secret has changed, restart the pods that read it as a variable.",
         container="Most database images set the password only at their first start, so an old "
-        "volume keeps the old password.",
+        "volume keeps the old password. If the application creates its user with "
+        "`MYSQL_ROOT_PASSWORD`, write `auto#login=false`.",
     ),
     Cause.NO_SUCH_DATABASE: Advice(
         "The service accepts the login, but the database does not exist.",

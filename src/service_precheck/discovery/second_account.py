@@ -4,6 +4,7 @@ With it, an application may create its own user, database or schema at its first
 only needs to know that it exists, so this module reads no password.
 """
 
+import re
 from collections.abc import Collection
 
 from service_precheck.catalogue.rows import Category, KnownService
@@ -24,8 +25,8 @@ _PASSWORDS = ("password", "pass", "passwd", "pwd", "pw")
 # Many stacks give one file of variables to all containers, so those of a server's image say nothing
 # about the application. This covers the official images, Bitnami's, Red Hat's and Spilo.
 _OF_IMAGES = (
-    *("MYSQL_ROOT_", "MARIADB_ROOT_", "MONGO_INITDB_ROOT_", "MONGODB_ROOT_", "MONGODB_ADMIN_"),
-    *("POSTGRESQL_ADMIN_", "CLICKHOUSE_ADMIN_", "PGPASSWORD_", "PGUSER_"),
+    r"((MYSQL|MARIADB|MONGODB|MONGO_INITDB)_ROOT|(POSTGRESQL|MONGODB|CLICKHOUSE)_ADMIN)_PASSWORD"
+    r"|PGPASSWORD_"
 )
 
 
@@ -41,7 +42,7 @@ def has_second_account(
         return False
     for name, value in index.settings.values.items():
         # Laravel writes `null` for none.
-        if name in own_settings or value in ("", "null") or name.startswith(_OF_IMAGES):
+        if name in own_settings or value in ("", "null") or re.match(_OF_IMAGES, name):
             continue
         key = key_named(name)
         if name in guess.settings:
