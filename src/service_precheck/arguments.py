@@ -41,7 +41,7 @@ ENV_FILE = Option(
     many=True,
 )
 ALLOW_EMPTY = Option(
-    "allow-empty", FLAG, "succeed even if there are no targets, or if auto finds no server", False
+    "allow-empty", FLAG, "succeed even without any target, or if auto finds no server", False
 )
 GATE_OPTIONS = (
     Option(

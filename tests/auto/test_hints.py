@@ -36,7 +36,7 @@ def hint(settings, *targets, caller=Caller.GATE):
     ],
 )
 def test_the_only_database(more, is_offered):
-    """Replicas, caches and further databases on the same server are no substitute."""
+    """Replicas, caches and further databases on the same server cannot replace it."""
     assert ("auto#ignore=DATABASE_URL" in hint(f"DATABASE_URL={DEAD} | {more}")) == is_offered
 
 

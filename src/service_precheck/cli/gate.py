@@ -152,7 +152,7 @@ def run(
 def _expanded(request: Request) -> Group:
     """Return the targets with those that `auto` finds. Raises UsageError."""
     if request.command and not request.root.members:
-        _write_note("there is no target; to wait for the servers in the variables, add auto")
+        _write_note("the gate has no target; to wait for the servers in the variables, add auto")
     caller = Caller.GATE_WITH_COMMAND if request.command else Caller.GATE
     may_be_empty = request.options[ALLOW_EMPTY.name]
     try:
