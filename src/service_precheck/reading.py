@@ -2,8 +2,8 @@
 
 Discovery starts only here: for a whole `env(NAME)` in `builder_for`, and for `auto` in `expanded`.
 
-Reading does not use the network. Only `Reading.read_settings`, `with_files` and `with_local_advice`
-look at this machine's files.
+Before `expanded`, nothing uses the network, and only `Reading.read_settings`, `with_files` and
+`with_local_advice` look at this machine's files.
 """
 
 import os
@@ -22,6 +22,7 @@ from service_precheck.targets.building.tree import Builder, Validate
 from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.common_options import NAME
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves, map_leaves
+from service_precheck.targets.lines import reject_switch, without_programs
 from service_precheck.targets.masking import redacted
 from service_precheck.targets.option import Given
 from service_precheck.targets.options.security import UNIX_SOCKET
@@ -57,14 +58,6 @@ class Reading:
                     del self._texts[number + 1 :]
                     break
 
-    def check_texts(self, check: Callable[[str], None]) -> None:
-        """Run a check on each text. Its UsageError replaces that of the parser."""
-        for number, (text, _) in enumerate(self._texts):
-            try:
-                check(text)
-            except UsageError as error:
-                self._errors[number] = error
-
     def read_settings(self, builder: Builder) -> None:
         """Read the files of `auto#file=`, for the other targets. Raises UsageError at once."""
         environment = builder.variables.environment
@@ -86,6 +79,15 @@ class Reading:
         builder = builder.with_files(self._files)
         rest = [number for number in self._templates if number not in self._nodes]
         self._step(rest, lambda number: self._built(number, builder))
+
+    def check_as_annotation(self) -> None:
+        """Reject what an annotation must not contain. This replaces the error in a switch."""
+        for number, (text, _) in enumerate(self._texts):
+            try:
+                reject_switch(text)
+            except UsageError as error:
+                self._errors[number] = error
+        self.apply(without_programs)
 
     def apply(self, change: Callable[[Node], Node]) -> None:
         """Replace each target or group. `change` may raise UsageError."""

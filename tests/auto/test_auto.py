@@ -175,7 +175,7 @@ def test_explain_prints_the_plan() -> None:
         "if the certificate is unverified, ask without credentials",
         "server must take writes",
         "answer before it gets the password",
-        "goes on after 1 min if a worker may have to empty it",
+        "goes on after 1 min: a worker may have to empty it",
     ]
 
 

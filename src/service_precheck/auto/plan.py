@@ -1,7 +1,7 @@
 """The plan for one server. `precheck explain` prints it.
 
-The engine and the probes need two parts of it, so those are fields of the target: what the server
-`must` do, and the `waivers` after which the gate goes on. Only `probes` reads the rest.
+The protocols and the engine need two parts of it, so those are fields of the target: what the
+server `must` do, and the `waivers` after which the gate goes on. They cannot see the rest.
 """
 
 from enum import StrEnum
@@ -14,7 +14,7 @@ SECOND_TRY_SECONDS = 2.0
 
 
 class Step(StrEnum):
-    """One step of an attempt. A plan has them in this order. Only two of them send a password."""
+    """One step of an attempt. A plan has them in this order."""
 
     ANSWER = "ask without credentials; any answer is enough"
     CONFIRM_PROTOCOL = "ask without credentials, to confirm the protocol"

@@ -92,11 +92,12 @@ def _plan(node: Node) -> Iterator[str]:
     """Yield the steps of an attempt, what the server must do, and when the gate goes on anyway."""
     targets = list(leaves(node))
     steps = {step for target in targets for step in plan_of(target).steps}
-    yield from _lines("attempt", (step for step in Step if step in steps))
+    if plan_of(targets[0]).is_written_port or targets[0].settings or targets[0].found_in:
+        yield from _lines("attempt", (step for step in Step if step in steps))
     required = {must for target in targets for must in target.must if _can_fail(target, must)}
     yield from _lines("server must", (must for must in Must if must in required))
     waivers = (waiver for target in targets for waiver in target.waivers if _fits(target, waiver))
-    yield from _lines("goes on", dict.fromkeys(map(_waiver, waivers)))
+    yield from _lines("goes on after", dict.fromkeys(map(_waiver, waivers)))
 
 
 def _can_fail(target: Target, must: Must) -> bool:
@@ -109,11 +110,12 @@ def _can_fail(target: Target, must: Must) -> bool:
 def _fits(target: Target, waiver: Waiver) -> bool:
     """Return False if a probe never reports the causes of a waiver."""
     causes = (*target.scheme.causes, *NOBODY, Cause.NO_REPLY, Cause.LOCAL)
-    return any(cause in waiver.causes for cause in causes)
+    possible = (cause for cause in causes if target.expects_writes or cause not in WRITE_CAUSES)
+    return any(cause in waiver.causes for cause in possible)
 
 
 def _waiver(waiver: Waiver) -> str:
-    return f"after {seconds(waiver.seconds)} if {waiver.reason}"
+    return f"{seconds(waiver.seconds)}: {waiver.reason}"
 
 
 def _withheld(target: Target) -> Iterator[str]:

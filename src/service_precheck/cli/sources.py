@@ -29,8 +29,6 @@ from service_precheck.targets.lines import (
     TARGETS_VARIABLE,
     annotation_lines,
     lines,
-    reject_switch,
-    without_programs,
 )
 
 from .annotations import TARGETS_FILE
@@ -69,26 +67,24 @@ def read_request(
     timeout = parsed.options.get("timeout")
     for path in parsed.options["from"]:
         texts += lines(_read_file(path, "--from", timeout, errors), source_name(path))
-    texts += lines(environment.get(TARGETS_VARIABLE, ""), TARGETS_VARIABLE)
+    if has_variable := TARGETS_VARIABLE in environment:
+        texts += lines(environment[TARGETS_VARIABLE], TARGETS_VARIABLE)
     annotations = parsed.options.get("annotations")
     if annotations:
         path = os.path.join(annotations, TARGETS_FILE)
         texts += annotation_lines(_read_file(path, ANNOTATIONS_OPTION, timeout, errors), WAIT_FOR)
     # `rbac` runs on another machine than the gate, and reads no settings.
     reads_settings = ENV_FILE.name in parsed.options
-    has_variable = TARGETS_VARIABLE in environment
     if reads_settings and implies_auto(parsed, has_targets_variable=has_variable):
         texts.append((AUTO, "the default"))
     builder = builder_for(Variables(environment), probed=probed, allows_skipping=allows_skipping)
     reading, root = Reading(texts), None
     try:
-        if annotations:
-            reading.check_texts(reject_switch)
         if reads_settings:
             reading.read_settings(builder)
         reading.build(builder)
         if annotations:
-            reading.apply(without_programs)
+            reading.check_as_annotation()
         if probed:
             reading.apply(with_files)
         root = reading.group(with_local_advice) if reads_settings else reading.group()

@@ -9,6 +9,7 @@ from collections.abc import Collection
 
 from service_precheck.catalogue.rows import Category, KnownService
 
+from .logins.credentials import PASSWORDS, USERS
 from .servers.search import Guess
 from .settings.names import Key, Meaning, key_named
 from .settings.words import CATEGORIES, products_in
@@ -20,8 +21,6 @@ _ADMINISTRATORS = {"admin", "administrator", "dba", "root", "super", "superuser"
 _ROLES = _ADMINISTRATORS | _MIGRATORS
 # The accounts with which the servers' images begin
 _BUILT_IN = ("postgres", "root")
-_USERS = ("user", "username")
-_PASSWORDS = ("password", "pass", "passwd", "pwd", "pw")
 # Many stacks give one file of variables to all containers, so those of a server's image say nothing
 # about the application. This covers the official images, Bitnami's, Red Hat's and Spilo.
 _OF_IMAGES = (
@@ -58,12 +57,12 @@ def _is_other_account(index: ConnectionIndex, key: Key, user: str) -> bool:
     """Return True for `DB_ROOT_PASSWORD`, unless `DB_ROOT_USER` is this user."""
     if _ROLES.isdisjoint(key.words):
         return False
-    if any(word in _PASSWORDS for word in key.words[-2:]):
-        end = max(place for place, word in enumerate(key.words) if word in _PASSWORDS)
-        names = ("".join((*key.words[:end], ending, *key.words[end + 1 :])) for ending in _USERS)
+    if any(word in PASSWORDS for word in key.words[-2:]):
+        end = max(place for place, word in enumerate(key.words) if word in PASSWORDS)
+        names = ("".join((*key.words[:end], ending, *key.words[end + 1 :])) for ending in USERS)
         return all(index.settings.values[name] != user for name in index.settings.named(names))
     # A migration tool may use the application's password, or none.
-    is_user = key.meaning is Meaning.CREDENTIAL and key.words[-1] in _USERS
+    is_user = key.meaning is Meaning.CREDENTIAL and key.words[-1] in USERS
     return is_user and bool(_MIGRATORS & {*key.words}) and index.settings.values[key.name] != user
 
 

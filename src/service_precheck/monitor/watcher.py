@@ -430,14 +430,13 @@ def _urgency(member: Target | Group) -> Urgency:
 
 
 def _may_be_unused(leaf: Leaf, *, is_alone: bool) -> bool:
-    for waiver in leaf.plan.target.waivers:
-        if waiver.absences and waiver.absences >= leaf.history:
-            # Beside SQLite, even the only server may be a leftover.
-            needs_other = waiver.condition is waivers.Condition.OTHER_SERVER_WORKS
-            return not is_alone or (
-                waiver.reason is waivers.SkipReason.LEFTOVER and not needs_other
-            )
-    return False
+    # Beside SQLite, even the only server may be a leftover.
+    return any(
+        waiver.absences >= leaf.history
+        and (not is_alone or waiver.condition is waivers.Condition.NONE)
+        for waiver in leaf.plan.target.waivers
+        if waiver.absences
+    )
 
 
 def _rules(node: Node, limits: CallLimits, every: float, is_shared: bool) -> degradation.Rules:

@@ -6,8 +6,7 @@
 | has a key, in it or in `sslkey` | It is the client's certificate. |
 | has no key | It is the server's authority, as in Prisma. |
 
-(*) If a discovered URL names it, the application may have the file. So the gate logs in only if
-the mode verifies the server, or makes TLS optional.
+(*) The application may still have the file, so the plans of `auto` look for it before a login.
 
 Each attempt looks again, because the file may arrive late.
 """

@@ -88,9 +88,10 @@ def _waivers(
         yield one_minute.second_account(target)
     yield from one_minute.of_guess(target)
     yield from one_minute.of_writes(writes)
-    if is_localhost and application.where.runtime is Runtime.POD:
+    may_start_later = is_localhost and application.where.runtime is Runtime.POD
+    if may_start_later and application.where.caller is not Caller.MONITOR:
         yield one_minute.started_later()
-    if not server.has_password:
+    elif may_start_later or not server.has_password:
         has_local_server = application.has_local_server
         yield one_minute.leftover(is_localhost=is_localhost, has_local_server=has_local_server)
 

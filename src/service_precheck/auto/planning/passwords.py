@@ -6,7 +6,7 @@ The first row that fits counts:
 |---|---|---|
 | `auto` has found an MQTT broker | `Spare` | |
 | the monitor's `auto` could lock the account | `Spare` | |
-| the settings have hosts, but no login | `CheckAnswer`, unless an option supplies one | `LogIn` |
+| the settings have hosts, but no login | `CheckAnswer`; `LogIn` with one like `#user=` | `LogIn` |
 | they leave a doubt about the password | `Withhold` | `Reject` |
 | any other | `LogIn` | `LogIn` |
 

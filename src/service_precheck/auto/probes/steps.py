@@ -25,6 +25,8 @@ from .hints import with_hint
 
 # The application may have a file that the gate lacks, or may not check the certificate.
 _CANNOT_VERIFY = {*TLS_CAUSES, Cause.LOCAL} - {Cause.TLS_PLAINTEXT}
+# These follow only a login, because an earlier step may have withheld the password.
+_FURTHER_LOGINS = (Step.LOG_IN_AT_ADMIN, Step.ACCEPT_LOGIN)
 
 
 def probe(target: Target, plan: Plan, attempt: Attempt) -> Verdict:
@@ -44,11 +46,11 @@ def probe(target: Target, plan: Plan, attempt: Attempt) -> Verdict:
 
 
 def _take_steps(target: Target, plan: Plan, attempt: Attempt) -> Verdict:
-    verdict = None
+    verdict, has_logged_in = None, False
     for step in plan.steps:
         if verdict is None:
-            verdict = _usual(step, target, plan, attempt)
-        elif not verdict.ready:
+            verdict, has_logged_in = _usual(step, target, plan, attempt), step is Step.LOG_IN
+        elif not verdict.ready and (has_logged_in or step not in _FURTHER_LOGINS):
             verdict = _after_failure(step, target, plan, attempt, verdict) or verdict
     assert verdict
     return verdict

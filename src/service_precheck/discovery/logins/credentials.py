@@ -32,10 +32,10 @@ from service_precheck.discovery.settings.values import Settings, shown
 from service_precheck.net.addresses import one_spelling
 
 # The endings of the partners' names
-_USERS = ("user", "username")
-_PASSWORDS = ("password", "pass", "passwd", "pwd", "pw", "userpassword")
-_PASSWORD_FILES = tuple(f"{ending}file" for ending in _PASSWORDS)
-_OF_LOGIN = _USERS + _PASSWORDS + _PASSWORD_FILES
+USERS = ("user", "username")
+PASSWORDS = ("password", "pass", "passwd", "pwd", "pw", "userpassword")
+_PASSWORD_FILES = tuple(f"{ending}file" for ending in PASSWORDS)
+_OF_LOGIN = USERS + PASSWORDS + _PASSWORD_FILES
 _DATABASES = ("database", "databasename", "dbname", "db", "name")
 _AUTH_SOURCES = ("authsource", "authdb", "authenticationdatabase")
 _PRIMARIES = ("master", "mastername", "masterset")
@@ -186,17 +186,17 @@ class _Partners:
         own, prefix = self._connection, self._prefix_of_login()
         if own.password or prefix is None:
             return Login()
-        user = self._first([prefix], _USERS)
+        user = self._first([prefix], USERS)
         if not own.user:
             return self._with_password(user, prefix)
         is_of_other_user = user.source and user.value != own.user
         return Login() if is_of_other_user else self._with_password(Field(), prefix)
 
     def _with_password(self, user: Field, prefix: Prefix) -> Login:
-        value, source = self._first([prefix], _PASSWORDS + _PASSWORD_FILES)
+        value, source = self._first([prefix], PASSWORDS + _PASSWORD_FILES)
         if not source:
             # `MYSQL_PASSWORD=` says that the account has none, so the gate can still log in.
-            empty = self._names(prefix, _PASSWORDS) if self._rules.allows_empty_password else []
+            empty = self._names(prefix, PASSWORDS) if self._rules.allows_empty_password else []
             return Login(user, password_source=empty[0] if empty else "")
         doubts = tuple(self._doubts(prefix, source))
         if source in self._names(prefix, _PASSWORD_FILES):
@@ -205,7 +205,7 @@ class _Partners:
 
     def empty_password(self) -> str:
         """Return the name of the first partner for a password, if it is empty, or else ""."""
-        names = (name for prefix in self._of_server for name in self._names(prefix, _PASSWORDS))
+        names = (name for prefix in self._of_server for name in self._names(prefix, PASSWORDS))
         name = next(names, "")
         return name if name and not self._settings.values[name] else ""
 
@@ -242,8 +242,8 @@ class _Partners:
         primary = self._first([of_sentinels, of_primary], _PRIMARIES)
         if not primary.source:
             primary = self._first([of_sentinels], ("name", "service"))
-        user = self._first([of_sentinels], _USERS)
-        password = self._first([of_sentinels], _PASSWORDS)
+        user = self._first([of_sentinels], USERS)
+        password = self._first([of_sentinels], PASSWORDS)
         doubts = []
         if self._connection.is_inferred and not primary.source:
             doubts.append(doubt("no setting names the sentinels' primary", Remedy.PRIMARY))
@@ -261,8 +261,8 @@ class _Partners:
         if names := self._two_servers(self._prefixes.shared) or self._two_servers(prefix):
             problem = f"{listed(map(shown, names))} name different servers"
             yield doubt(f"{problem}, so {shown(source)} could belong to either", Remedy.PASSWORD)
-        users = self._with_values([prefix], _USERS)
-        passwords = self._with_values([prefix], _PASSWORDS + _PASSWORD_FILES)
+        users = self._with_values([prefix], USERS)
+        passwords = self._with_values([prefix], PASSWORDS + _PASSWORD_FILES)
         for names, remedy in ((users, Remedy.USER), (passwords, Remedy.PASSWORD)):
             if len({self._settings.exact[name] for name in names}) > 1:
                 yield doubt(f"{listed(map(shown, names))} differ", remedy)

@@ -49,7 +49,7 @@ from service_precheck.targets.common_options import (
     TIMEOUT,
 )
 from service_precheck.targets.groups import AUTO, Node, is_auto, leaves
-from service_precheck.targets.lines import TARGETS_VARIABLE, lines, reject_switch, without_programs
+from service_precheck.targets.lines import TARGETS_VARIABLE, lines
 from service_precheck.targets.option import AnyOption
 from service_precheck.targets.options.schema import MIGRATION_DIR
 from service_precheck.targets.quoting import for_display
@@ -523,11 +523,9 @@ def _parse(
 ) -> tuple[tuple[Node, ...], tuple[InvalidInput, ...]]:
     """Return either the targets, or the errors in them."""
     reading = Reading(entries)
-    if in_annotation:
-        reading.check_texts(reject_switch)
     reading.build(builder_for(Variables(values), probed=False))
     if in_annotation:
-        reading.apply(without_programs)
+        reading.check_as_annotation()
     try:
         return reading.group().members, ()
     except UsageError as error:
