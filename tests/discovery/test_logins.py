@@ -451,7 +451,8 @@ def test_explain(target: str) -> None:
         "REDIS_HOST=kv | REDIS_HOST_PASSWORD=pw | REDIS_PASSWORD=other",
         "REDIS_CACHE_HOST=kv | REDIS_HOST_PASSWORD=pw",
         "REDIS_READ_HOST=kv | REDIS_HOST_PASSWORD=pw",
-        "APP_DB_MYSQL=a | APP_DB_POSTGRES=b | APP_DB_USERNAME=app | APP_DB_PASSWORD=pw",
+        "APP_DB_MYSQL=mysql://legacy/crm | APP_DB_USER=app | APP_DB_PASSWORD=pw",
+        "APP_DB_MYSQL=db | APP_DB_USER=app | APP_DB_PASSWORD=pw | APP_DB_SSL_TRUSTSTORE=/a.jks",
         "REDMINE_DB_MYSQL=db | REDMINE_DB_PASSWORD=pw",
     ],
 )
@@ -465,16 +466,27 @@ def test_the_names_of_images_leave_a_doubt(settings: str) -> None:
 @pytest.mark.parametrize(
     "settings",
     [
-        "DB_POSTGRES=shop | HOST_POSTGRES=db",
+        "DB_POSTGRES=shop | DB_USERNAME=app | DB_PASSWORD=pw",
+        "APP_DB_POSTGRES=shop | APP_HOST_POSTGRES=db",
+        "APP_DB_MYSQL=a | APP_DB_POSTGRES=b | APP_DB_USERNAME=app | APP_DB_PASSWORD=pw",
         "USE_DB_MYSQL=true",
         "USE_DB_MYSQL=$(SWITCH)",
-        "DB_MYSQL=shop | DB_PASSWORD=pw | DB_URL=sqlite:///shop.db",
-        "CACHE_REDIS=kv | CACHE_PASSWORD=pw",
+        "APP_DB_MYSQL=shop | APP_DB_PASSWORD=pw | DB_URL=sqlite:///shop.db",
+        "APP_CACHE_REDIS=kv | APP_CACHE_PASSWORD=pw",
     ],
 )
 def test_a_name_that_only_ends_in_a_product(settings: str) -> None:
     """Its value may be a switch or a database's name, for which the gate would wait for ever."""
     assert [node.name for node in nodes(settings, "auto", "api:80")] == ["api:80"]
+
+
+@pytest.mark.parametrize("value", ["shop", "mongodb://docs/logs"])
+def test_such_a_name_beside_a_host(value: str) -> None:
+    """It adds no further host, and casts no doubt on the other one's password."""
+    settings = "APP_DB_HOST=db | APP_DB_PORT=5432 | APP_DB_USER=app | APP_DB_PASSWORD=pw"
+    found = [node.spelled() for node in nodes(f"{settings} | APP_DB_MONGO={value}", "auto")]
+    assert found[0] == "postgresql://app:pw@db:5432/"
+    assert len(found) == 1 + ("://" in value)
 
 
 def test_a_url_without_its_scheme() -> None:

@@ -106,6 +106,11 @@ class KnownService(NamedTuple):
     handshake_limit: HandshakeLimit | None = None
 
     @property
+    def is_database(self) -> bool:
+        """True for a database, but not for a search server or another one that speaks HTTP."""
+        return self.category is Category.DATABASE and not self.serves_http
+
+    @property
     def schemes(self) -> dict[str, tuple[str, ...]]:
         """Its scheme and the one for TLS, each with its aliases."""
         schemes = {self.name: self.aliases}

@@ -20,6 +20,7 @@ from service_precheck.discovery.settings.words import (
     CATEGORIES,
     backing_service_in,
     category_in,
+    product_named,
     products_in,
 )
 from service_precheck.net.addresses import read_port
@@ -67,13 +68,39 @@ class ServerIndex:
         """Return the backing services in a setting, each with a port. Raises Skip."""
         if key not in self._parsed:
             try:
-                self._parsed[key] = _servers_in(self.settings, key)
+                self._parsed[key] = _servers_in(self.settings, self.understood(key))
             except Skip as reason:
                 self._parsed[key] = reason
         parsed = self._parsed[key]
         if isinstance(parsed, Skip):
             raise parsed.with_traceback(None)
         return parsed
+
+    def understood(self, key: Key) -> Key:
+        """Return the key of `REDMINE_DB_HOST` for `REDMINE_DB_MYSQL=db`, and any other unchanged.
+
+        Such a setting may also have the name of a database. So it needs an application's prefix and
+        a part of a login, and no other setting may name a database.
+        """
+        if not self._may_be_host(key):
+            return key
+        host = key._replace(meaning=Meaning.HOST, subject=key.words[:-1], ending="host")
+        others = (key_named(name) for name in self.settings.values if name != key.name)
+        has_other = any(self._may_be_host(other) or self._has_database(other) for other in others)
+        return host if _partners(self.settings, host, *_OF_LOGIN) and not has_other else key
+
+    def _may_be_host(self, key: Key) -> bool:
+        product = product_named(key.words[-1]) if len(key.words) > 2 and not key.ending else None
+        if not (
+            product and product.is_database and CATEGORIES.get(key.words[-2]) is Category.DATABASE
+        ):
+            return False
+        return bool(re.fullmatch(r"[\w.-]+", self.settings.values[key.name]))
+
+    def _has_database(self, key: Key) -> bool:
+        services = (address.service for address in self.readable(key.name))
+        is_embedded = names_embedded_database(key, self.settings.values[key.name])
+        return is_embedded or any(known is None or known.is_database for known in services)
 
     def readable(self, name: str) -> list[Address]:
         """Return the same for a setting's name, or none if the gate cannot read its value."""
@@ -113,7 +140,6 @@ def _without_address(settings: Settings, key: Key, unreadable: Skip | None) -> l
     if key.meaning is not Meaning.CREDENTIAL and names_embedded_database(key, value):
         raise Embedded("it names a database without a server")
     is_expected = key.is_address and bool(key.backing_service or key.category)
-    is_expected &= not key.ends_in_product
     if is_expected and not value and key.says_host and _partners(settings, key, "password"):
         raise Skip("it is empty")
     if not (value and (is_expected or (unreadable and has_backing_scheme(value)))):
@@ -174,9 +200,6 @@ def _only_resembles_address(settings: Settings, key: Key, value: str) -> bool:
     """Return True for `TAGS="host=web1 env=prod"`, and for `DB_CONN=postgres` beside `DB_HOST`."""
     if key.says_host:
         return False
-    if key.ends_in_product and re.fullmatch(r"[\w.-]+", value):
-        has_host = _partners(settings, key, "host", "hostname", "url", "uri")
-        return bool(has_host) or not _partners(settings, key, *_OF_LOGIN)
     if not key.is_address:
         is_libpq = kind_of(value).format is Format.LIBPQ
         return is_libpq and not re.search(r"\b(dbname|password) *=", value)

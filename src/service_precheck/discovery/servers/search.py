@@ -63,7 +63,7 @@ class Guess(NamedTuple):
         service = self.addresses[0].service
         if service is None:
             return any(key_named(name).category is Category.DATABASE for name in self.settings)
-        return service.category is Category.DATABASE and not service.serves_http
+        return service.is_database
 
     @property
     def is_cache(self) -> bool:

@@ -16,8 +16,7 @@ A name has an *ending*, which gives the value's meaning. The words around the en
 1. A few names are exceptions, such as nginx's `proxy_pass`.
 2. The name ends with a word in `_ENDINGS`. Only a number may follow it. Unless that makes it an
    address or a port, a name with `passw` or `secretvalue` anywhere in it is a CREDENTIAL.
-3. The name is a backing service's address in a rarer form, such as `DB_CONN`, `DB_HOST_READ`
-   or `REDMINE_DB_MYSQL`.
+3. The name is a backing service's address in a rarer form, such as `DB_CONN` or `DB_HOST_READ`.
 4. The name has a word like `label` anywhere, so its value is only another name.
 
 `auto` and the commands in `stack/` use the result to find hosts and ports. A CREDENTIAL is only a
@@ -164,11 +163,6 @@ class Key(NamedTuple):
         return self.category is Category.DATABASE or bool(product and not product.serves_http)
 
     @property
-    def ends_in_product(self) -> bool:
-        """True for `REDMINE_DB_MYSQL`. Such a name may also be that of a switch or a database."""
-        return self.ending in PRODUCTS
-
-    @property
     def says_host(self) -> bool:
         """True for `DB_HOST`. A vaguer name, such as `WALLET_ADDRESS`, may contain a secret."""
         return self.ending.startswith("host")
@@ -230,7 +224,6 @@ def key_named(name: str) -> Key:
         _of_exception(name, words)
         or _of_usual_name(words)
         or _of_backing_service(name, words)
-        or _of_product(words)
         or _of_other_name(words)
     )
     return Key(name, words, ending.meaning, ending.subject, ending.letters, ending.is_doubtful)
@@ -282,13 +275,6 @@ def _of_backing_service(name: str, words: tuple[str, ...]) -> _Ending | None:
     key = Key(name, words, meaning, subject)
     is_backing_service = key.backing_service or key.category
     return _Ending(meaning, subject, letters, is_doubtful=True) if is_backing_service else None
-
-
-def _of_product(words: tuple[str, ...]) -> _Ending | None:
-    product = PRODUCTS.get(words[-1]) if len(words) > 1 else None
-    if product and product.category is CATEGORIES.get(words[-2]) is Category.DATABASE:
-        return _Ending(Meaning.HOST, words[:-1], words[-1], is_doubtful=True)
-    return None
 
 
 def _of_other_name(words: tuple[str, ...]) -> _Ending:

@@ -7,7 +7,6 @@ partner's name starts with one of the address's prefixes. An address has up to t
 |---|---|---|---|
 | `DB_HOST` | `DB` | `DB` | `DB` |
 | `DB_JDBC_URL` | `DB_JDBC` | `DB` | `DB` |
-| `DB_MYSQL` | `DB_MYSQL` | `DB` | `DB` |
 | `DB_READ_JDBC_URL` | `DB_READ_JDBC` | `DB_READ` | `DB` |
 | `DB_ANALYTICS_HOST` | `DB_ANALYTICS` | `DB_ANALYTICS` | `DB_ANALYTICS` |
 
@@ -52,9 +51,7 @@ def prefixes_of(address: Key) -> Prefixes:
     words = address.subject if address.ending else address.words
     own = tuple("sentinel" if word == "sentinels" else word for word in words)
     shared = _without_address_words(own)
-    return Prefixes(
-        address.words if address.ends_in_product else own, shared, _without_role(shared)
-    )
+    return Prefixes(own, shared, _without_role(shared))
 
 
 def names_service(prefix: Prefix) -> bool:

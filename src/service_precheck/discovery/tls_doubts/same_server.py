@@ -67,6 +67,7 @@ class ConnectionIndex:
 
     def server_in(self, key: Key) -> Server:
         """Return a server with the doubt from its own partners. Raises UsageError and Skip."""
+        key = self.servers.understood(key)
         if key not in self._servers:
             server = with_parameters(
                 self.servers, key, server_in(self.servers, key, self.environment)
