@@ -22,6 +22,7 @@ OTHER = "OLAP_DB_HOST=olap | OLAP_DB_PORT=5432"
         f"{SEAFILE} | INIT_SEAFILE_MYSQL_ROOT_PASSWORD=tulip7",
         f"{MYSQL} | DB_ROOT_PASSWD=tulip7",
         "MYSQL_HOST=db | MYSQL_USER=app | MYSQL_PASS=pw | MYSQL_ROOT_PASS=tulip7",
+        f"{MYSQL} | DB_INSTALLDB_USER=root | DB_INSTALLDB_PASS=tulip7",
         f"{MYSQL} | DB_PASSWORD_ROOT=tulip7",
         f"{MYSQL} | DB_ROOT_PASSWORD_FILE=/tulip7",
         f"DB_HOST=db | {LOGIN} | DB_ADMIN_USER=boss | DB_ADMIN_PASSWORD=tulip7",
@@ -46,6 +47,9 @@ def test_the_gate_goes_on(settings):
         f"{MYSQL} | MYSQL_ROOT_PASSWORD=x | MARIADB_ROOT_PASSWORD_FILE=/x",
         f"{PG} | POSTGRES_PASSWORD=x | POSTGRESQL_ADMIN_PASSWORD=x",
         f"{PG} | ADMIN_PASSWORD=x | DJANGO_SUPERUSER_PASSWORD=x | PGADMIN_DEFAULT_PASSWORD=x",
+        f"{MYSQL} | MYSQL_RANDOM_ROOT_PASSWORD=yes | MARIADB_ALLOW_EMPTY_ROOT_PASSWORD=no",
+        f"{PG} | PG_ADMIN_EMAIL=a@example.com | PG_ADMIN_PASSWORD=x",
+        f"{PG} | POSTGRES_USER=postgres | SHOP_POSTGRES_USER=postgres",
         f"{PG} | DB_ROOT_PASSWORD=",
         f"{PG} | DB_SSL_ROOT_CERT= | DB_MIGRATE=true",
         f"{PG} | APP_MYSQL_ROOT_PASSWORD=x",
@@ -77,7 +81,12 @@ def test_only_what_the_account_can_cure(settings, verdict, goes_on):
 
 
 @pytest.mark.parametrize(
-    "second", ["MIGRATION_DB_URL=postgres://boss:x@db/shop", "DIRECT_URL=postgres://postgres:x@db"]
+    "second",
+    [
+        "MIGRATION_DB_URL=postgres://boss:x@db/shop",
+        "MIGRATION_DB_URL=postgres://boss:x@behind-pooler/shop",
+        "DIRECT_URL=postgres://postgres:x@db",
+    ],
 )
 def test_a_url_of_its_own(second):
     """The gate still logs in with that URL, and holds if the server refuses it."""

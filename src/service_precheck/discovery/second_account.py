@@ -5,13 +5,14 @@ only needs to know that it exists, so this module reads no password.
 """
 
 import re
-from collections.abc import Collection
+from collections.abc import Sequence
 
-from service_precheck.catalogue.rows import Category, KnownService
+from service_precheck.catalogue.rows import Category
 
 from .logins.credentials import PASSWORDS, USERS
 from .servers.search import Guess
-from .settings.names import Key, Meaning, key_named
+from .settings.names import Key, key_named
+from .settings.values import Settings
 from .settings.words import CATEGORIES, products_in
 from .tls_doubts.same_server import ConnectionIndex
 
@@ -24,56 +25,67 @@ _BUILT_IN = ("postgres", "root")
 # Many stacks give one file of variables to all containers, so those of a server's image say nothing
 # about the application. This covers the official images, Bitnami's, Red Hat's and Spilo.
 _OF_IMAGES = (
-    r"((MYSQL|MARIADB|MONGODB|MONGO_INITDB)_ROOT|(POSTGRESQL|MONGODB|CLICKHOUSE)_ADMIN)_PASSWORD"
-    r"|PGPASSWORD_"
+    r"(MYSQL|MARIADB|MONGODB|MONGO_INITDB)_(RANDOM_|ALLOW_EMPTY_)?ROOT_PASSWORD"
+    r"|(POSTGRESQL|MONGODB|CLICKHOUSE)_ADMIN_PASSWORD|PGPASSWORD_"
 )
 
 
 def has_second_account(
-    index: ConnectionIndex, guess: Guess, user: str, own_settings: Collection[str]
+    index: ConnectionIndex, guess: Guess, user: str, own_settings: Sequence[str]
 ) -> bool:
     """Return True if the settings have another account than `user`, which may prepare the server.
 
-    `own_settings` have supplied the login of that user.
+    `own_settings` have supplied the login of that user. The first one has the address.
     """
     services = {address.service for address in guess.addresses if address.service}
     if user in _BUILT_IN or any(known.category is not Category.DATABASE for known in services):
         return False
+    databases = {found.connection.database for found in index.in_setting(own_settings[0])} - {""}
     for name, value in index.settings.values.items():
         # Laravel writes `null` for none.
         if name in own_settings or value in ("", "null") or re.match(_OF_IMAGES, name):
             continue
         key = key_named(name)
-        if name in guess.settings:
-            others = {found.connection.user for found in index.in_setting(name)} - {"", user}
-            if others and (_ROLES.intersection(key.words) or others.intersection(_BUILT_IN)):
+        for other in (found.connection for found in index.in_setting(name)):
+            # Migrations often bypass the pooler, so their URL may have another host.
+            is_same_server = name in guess.settings or other.database in databases
+            may_prepare = other.user in _BUILT_IN or not _ROLES.isdisjoint(key.words)
+            if is_same_server and may_prepare and other.user not in ("", user):
                 return True
-        elif _is_other_account(index, key, user) and _is_for(index, key, guess, services):
+        if _is_other_account(index.settings, key, user) and _is_for(index, key, guess):
             return True
     return False
 
 
-def _is_other_account(index: ConnectionIndex, key: Key, user: str) -> bool:
+def _is_other_account(settings: Settings, key: Key, user: str) -> bool:
     """Return True for `DB_ROOT_PASSWORD`, unless `DB_ROOT_USER` is this user."""
-    if _ROLES.isdisjoint(key.words):
+    words, value = key.words, settings.values[key.name]
+    if words and words[-1] in USERS:
+        # `POSTGRES_USER` is for the server's image, but `DB_INSTALL_USER=root` is not.
+        is_administrator = value in _BUILT_IN and len(words) > 2 and not products_in(words[-2])
+        # A migration tool may use the application's password, or none.
+        return value != user and (is_administrator or not _MIGRATORS.isdisjoint(words))
+    end = next((place for place, word in enumerate(words) if word in PASSWORDS), None)
+    if end is None or end < len(words) - 2 or _ROLES.isdisjoint(words):
         return False
-    if any(word in PASSWORDS for word in key.words[-2:]):
-        end = max(place for place, word in enumerate(key.words) if word in PASSWORDS)
-        names = ("".join((*key.words[:end], ending, *key.words[end + 1 :])) for ending in USERS)
-        return all(index.settings.values[name] != user for name in index.settings.named(names))
-    # A migration tool may use the application's password, or none.
-    is_user = key.meaning is Meaning.CREDENTIAL and key.words[-1] in USERS
-    return is_user and bool(_MIGRATORS & {*key.words}) and index.settings.values[key.name] != user
+
+    def beside(*endings: str) -> list[str]:
+        names = ("".join((*words[:end], ending, *words[end + 1 :])) for ending in endings)
+        return [settings.values[name] for name in settings.named(names)]
+
+    # With an email address, `PG_ADMIN_PASSWORD` is for pgAdmin.
+    return user not in beside(*USERS) and not beside("email")
 
 
-def _is_for(index: ConnectionIndex, key: Key, guess: Guess, services: set[KnownService]) -> bool:
+def _is_for(index: ConnectionIndex, key: Key, guess: Guess) -> bool:
     """Return False for `ADMIN_PASSWORD`, and for the account of another server."""
-    role = next(place for place, word in enumerate(key.words) if word in _ROLES)
-    if owners := index.with_prefix(key.words[:role]):
-        places = {place for name in owners for place in index.servers.places(name)}
-        if places:
-            return not places.isdisjoint(guess.places)
-    if named := [known for known in products_in(key.name) if known.category.is_backing_service]:
-        return not services or not services.isdisjoint(named)
+    for end in range(len(key.words) - 1, 0, -1):
+        owners = index.with_prefix(key.words[:end])
+        if places := {place for name in owners for place in index.servers.places(name)}:
+            if places.isdisjoint(guess.places):
+                return False
+            break
+    if named := {known for known in products_in(key.name) if known.category.is_backing_service}:
+        return any(address.service in (None, *named) for address in guess.addresses)
     is_of_database = any(CATEGORIES.get(word) is Category.DATABASE for word in key.words)
     return is_of_database or not _MIGRATION_TOOLS.isdisjoint(key.words)
