@@ -109,6 +109,12 @@ def test_the_advice_for_no_server(has_command, capfd):
     assert ("give the gate the application's variables" in error) != has_command
 
 
+def test_no_advice_hides_a_wrong_setting(capfd):
+    """With `--allow-empty`, the application would start without its database."""
+    assert awaited(["--", "my-app"], "DB_HOST= | DB_PASSWORD=pw") == 2
+    assert "--allow-empty" not in capfd.readouterr().err
+
+
 def test_a_command_without_a_target(capfd):
     """`--allow-empty` alone is for an empty list, so the gate says what is missing."""
     assert awaited(["--allow-empty", "--", "my-app"]) == []

@@ -40,6 +40,12 @@ def test_the_only_database(more, is_offered):
     assert ("auto#ignore=DATABASE_URL" in hint(f"DATABASE_URL={DEAD} | {more}")) == is_offered
 
 
+@pytest.mark.parametrize(("more", "is_offered"), [("A=1", False), ("PGHOST=db", True)])
+def test_a_database_over_http(more, is_offered):
+    """It may be the only one, too."""
+    assert ("#ignore=" in hint(f"CLICKHOUSE_URL=http://127.0.0.1:1 | {more}")) == is_offered
+
+
 def test_a_written_database_counts():
     """The dead one may then be a leftover."""
     settings = f"OLD_URL={DEAD} | DATABASE_URL=postgres://app:pw@db/shop"

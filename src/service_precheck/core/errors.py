@@ -37,7 +37,7 @@ class ErrorKind(Enum):
     CREDENTIALS = auto()
     # The hosts or their ports cannot be read, or do not fit the scheme.
     HOST = auto()
-    # `auto` has found nothing, and `--allow-empty` would accept that.
+    # `auto` has found nothing, and no setting seems to be a failed attempt at an address.
     NO_SERVER = auto()
     # No value of a variable can correct the error, so `#on-timeout=start` does not skip it.
     OWN_TEXT = auto()

@@ -114,12 +114,15 @@ def discover(
 
 
 def _is_only_database(guess: Guess, guesses: list[Guess], index: ConnectionIndex) -> bool:
-    """Return True for a database if all others are replicas."""
-    others = (other for other in guesses if other.places != guess.places and other.is_database)
-    primaries = (
-        other for other in others if writes_to(other, index.settings.values) is not Writes.NO
-    )
-    return guess.is_database and not any(primaries)
+    """Return True for a database if all others are replicas, or only speak HTTP."""
+    others = [other for other in guesses if other.places != guess.places]
+    service = guess.addresses[0].service
+    if service and service.serves_http:
+        # A search server is the only database if there is nothing else to store data.
+        return all(other.is_cache for other in others)
+    values = index.settings.values
+    primaries = (other for other in others if writes_to(other, values) is not Writes.NO)
+    return guess.is_database and not any(other.is_database for other in primaries)
 
 
 def _has_password(guess: Guess, index: ConnectionIndex) -> bool:

@@ -67,7 +67,8 @@ def _errors(
     problem = f"{subject} found no database, cache, queue or search server in the variables"
     if skipped := [f"{name} because {reason}" for name, reason in found.skipped.items()]:
         problem += f", and skipped {', '.join(skipped[:MAX_LISTED_SETTINGS])}"
-    kind = ErrorKind.OTHER if auto[REQUIRED] else ErrorKind.NO_SERVER
+    has_suspect = any(reason.needs_attention for reason in found.skipped.values())
+    kind = ErrorKind.OTHER if auto[REQUIRED] or has_suspect else ErrorKind.NO_SERVER
     return {"": InvalidInput(problem, advice, kind=kind)}
 
 
