@@ -470,6 +470,7 @@ def test_the_names_of_images_leave_a_doubt(settings: str) -> None:
         "APP_DB_POSTGRES=shop | APP_HOST_POSTGRES=db",
         "APP_DB_MYSQL=a | APP_DB_POSTGRES=b | APP_DB_USERNAME=app | APP_DB_PASSWORD=pw",
         "USE_DB_MYSQL=true",
+        "PASSWORD_DB_MYSQL=tulip7 | PASSWORD_DB_USER=app",
         "USE_DB_MYSQL=$(SWITCH)",
         "APP_DB_MYSQL=shop | APP_DB_PASSWORD=pw | DB_URL=sqlite:///shop.db",
         "APP_CACHE_REDIS=kv | APP_CACHE_PASSWORD=pw",

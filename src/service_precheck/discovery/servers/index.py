@@ -90,12 +90,12 @@ class ServerIndex:
         return host if _partners(self.settings, host, *_OF_LOGIN) and not has_other else key
 
     def _may_be_host(self, key: Key) -> bool:
-        product = product_named(key.words[-1]) if len(key.words) > 2 and not key.ending else None
-        if not (
-            product and product.is_database and CATEGORIES.get(key.words[-2]) is Category.DATABASE
-        ):
+        if key.meaning is not Meaning.OTHER or len(key.words) < 3:
             return False
-        return bool(re.fullmatch(r"[\w.-]+", self.settings.values[key.name]))
+        *_, category, kind = key.words
+        product = product_named(kind) if CATEGORIES.get(category) is Category.DATABASE else None
+        is_word = re.fullmatch(r"[\w.-]+", self.settings.values[key.name])
+        return bool(product and product.is_database and is_word)
 
     def _has_database(self, key: Key) -> bool:
         services = (address.service for address in self.readable(key.name))
