@@ -44,6 +44,7 @@ LOGINS = {
     "REDIS_HOST=kv | REDIS_USERNAME=null | REDIS_PASSWORD=a b#c ": "redis://:a b%23c%20@kv:6379/",
     "REDIS_HOST=kv | REDIS_HOST_PORT=7 | REDIS_HOST_PASSWORD=pw": "redis://:pw@kv:7/",
     "REDIS_HOST=kv | REDIS_HOST_USER=app | REDIS_HOST_PASSWORD=pw": "redis://app:pw@kv:6379/",
+    f"{PG} | DB_HOST_USER=ubuntu": SHOP,
     "APP_DB_POSTGRES=db | APP_DB_USERNAME=app | APP_DB_PASSWORD=pw | APP_DB_DATABASE=shop": SHOP,
     "APP_DB_MYSQL=db | APP_DB_PORT=7 | APP_DB_USERNAME=app | APP_DB_PASSWORD=pw":
         "mysql://app:pw@db:7/",
@@ -451,6 +452,7 @@ def test_explain(target: str) -> None:
         "REDIS_HOST=kv | REDIS_HOST_PASSWORD=pw | REDIS_PASSWORD=other",
         "REDIS_CACHE_HOST=kv | REDIS_HOST_PASSWORD=pw",
         "REDIS_READ_HOST=kv | REDIS_HOST_PASSWORD=pw",
+        "REDIS_HOST=kv | REDIS_HOST_PASSWORD=pw | REDIS_HOST_PROTOCOL=rediss",
         "APP_DB_MYSQL=mysql://legacy/crm | APP_DB_USER=app | APP_DB_PASSWORD=pw",
         "APP_DB_MYSQL=db | APP_DB_USER=app | APP_DB_PASSWORD=pw | APP_DB_SSL_TRUSTSTORE=/a.jks",
         "REDMINE_DB_MYSQL=db | REDMINE_DB_PASSWORD=pw",
@@ -470,6 +472,11 @@ def test_the_names_of_images_leave_a_doubt(settings: str) -> None:
         "APP_DB_POSTGRES=shop | APP_HOST_POSTGRES=db",
         "APP_DB_MYSQL=a | APP_DB_POSTGRES=b | APP_DB_USERNAME=app | APP_DB_PASSWORD=pw",
         "USE_DB_MYSQL=true",
+        "APP_PWD_DB_MYSQL=tulip7 | APP_PWD_DB_PORT=3306",
+        *(
+            f"APP_DB_POSTGRES=shop | APP_DB_USER=app | APP_DB_PASSWORD=pw | {host}"
+            for host in ("APP_DB_HOST=/run/postgresql", "PGHOST=${DB}", "APP_HOST=db")
+        ),
         "PASSWORD_DB_MYSQL=tulip7 | PASSWORD_DB_USER=app",
         "USE_DB_MYSQL=$(SWITCH)",
         "APP_DB_MYSQL=shop | APP_DB_PASSWORD=pw | DB_URL=sqlite:///shop.db",
@@ -488,6 +495,12 @@ def test_such_a_name_beside_a_host(value: str) -> None:
     found = [node.spelled() for node in nodes(f"{settings} | APP_DB_MONGO={value}", "auto")]
     assert found[0] == "postgresql://app:pw@db:5432/"
     assert len(found) == 1 + ("://" in value)
+
+
+def test_a_password_for_a_url_after_a_host() -> None:
+    """It has the prefix of that URL, so the host does not get it."""
+    found = nodes("REDIS_HOST=kv | REDIS_HOST_PASSWORD=pw | REDIS_HOST_URL=redis://other", "auto")
+    assert [node.spelled() for node in found] == ["redis://kv:6379/", "redis://:pw@other:6379/"]
 
 
 def test_a_url_without_its_scheme() -> None:

@@ -20,12 +20,14 @@ _MIGRATION_TOOLS = {"flyway", "liquibase"}
 _MIGRATORS = {*_MIGRATION_TOOLS, "migrate", "migration", "migrations", "migrator", "owner"}
 _ADMINISTRATORS = {"admin", "administrator", "dba", "root", "super", "superuser"}
 _ROLES = _ADMINISTRATORS | _MIGRATORS
+# This spares most names the slower tests.
+_MAY_BE_ACCOUNT = re.compile("|".join((*_ROLES, *USERS)), re.IGNORECASE)
 # The accounts with which the servers' images begin
 _BUILT_IN = ("postgres", "root")
 # Many stacks give one file of variables to all containers, so those of a server's image say nothing
 # about the application. This covers the official images, Bitnami's, Red Hat's and Spilo.
 _OF_IMAGES = (
-    r"(MYSQL|MARIADB|MONGODB|MONGO_INITDB)_(RANDOM_|ALLOW_EMPTY_)?ROOT_PASSWORD"
+    r"(MYSQL|MARIADB|MONGODB|MONGO_INITDB)_(RANDOM_|ALLOW_EMPTY_)?ROOT_(PASSWORD|USER)"
     r"|(POSTGRESQL|MONGODB|CLICKHOUSE)_ADMIN_PASSWORD|PGPASSWORD_"
 )
 
@@ -45,11 +47,14 @@ def has_second_account(
         # Laravel writes `null` for none.
         if name in own_settings or value in ("", "null") or re.match(_OF_IMAGES, name):
             continue
+        if not (_MAY_BE_ACCOUNT.search(name) or name in guess.settings):
+            continue
         key = key_named(name)
+        has_role = not _ROLES.isdisjoint(key.words)
         for other in (found.connection for found in index.in_setting(name)):
             # Migrations often bypass the pooler, so their URL may have another host.
-            is_same_server = name in guess.settings or other.database in databases
-            may_prepare = other.user in _BUILT_IN or not _ROLES.isdisjoint(key.words)
+            is_same_server = name in guess.settings or (has_role and other.database in databases)
+            may_prepare = has_role or other.user in _BUILT_IN
             if is_same_server and may_prepare and other.user not in ("", user):
                 return True
         if _is_other_account(index.settings, key, user) and _is_for(index, key, guess):

@@ -35,7 +35,7 @@ class Application(NamedTuple):
     """
 
     auto: Target
-    index: ConnectionIndex
+    connections: ConnectionIndex
     where: Surroundings
     has_local_server: bool
 
@@ -57,7 +57,7 @@ class FoundServer(NamedTuple):
 def completed(node: Node, share: Guess, server: FoundServer, application: Application) -> Node:
     """Return the targets for one login, which has a `share` of the server's settings."""
     auto, caller = application.auto, application.where.caller
-    writes = writes_to(share, application.index.settings.values)
+    writes = writes_to(share, application.connections.settings.values)
 
     def complete(target: Target) -> Target:
         plan = plan_of(target)
@@ -84,7 +84,7 @@ def _waivers(
 ) -> Iterator[Waiver]:
     is_localhost = server.guess.is_localhost
     user = target.login_user
-    if user and has_second_account(application.index, server.guess, user, target.settings):
+    if user and has_second_account(application.connections, server.guess, user, target.settings):
         yield one_minute.second_account(target)
     yield from one_minute.of_guess(target)
     yield from one_minute.of_writes(writes)

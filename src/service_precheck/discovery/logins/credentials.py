@@ -18,6 +18,7 @@ The methods of `_Partners` only read, so their order does not matter.
 
 import re
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import NamedTuple
 
 from service_precheck.catalogue.lookup import service_named
@@ -28,7 +29,7 @@ from service_precheck.discovery.servers.addresses import Place
 from service_precheck.discovery.servers.index import ServerIndex
 from service_precheck.discovery.settings.names import Key, Meaning, key_named
 from service_precheck.discovery.settings.prefixes import Prefix, partner_names, prefixes_of
-from service_precheck.discovery.settings.values import Settings, shown
+from service_precheck.discovery.settings.values import Settings, letters_of, shown
 from service_precheck.net.addresses import one_spelling
 
 # The endings of the partners' names
@@ -300,9 +301,18 @@ class _Partners:
         names = (name for prefix in prefixes for name in self._names(prefix, endings))
         return [name for name in names if self._settings.values[name] not in ("", "null")]
 
+    @cached_property
+    def _has_login_after_host(self) -> bool:
+        """True for `REDIS_HOST_PASSWORD`, unless `REDIS_HOST_URL` or the like casts a doubt."""
+        host = letters_of(self._address.name)
+        endings = {letters_of(name)[len(host) :] for name in self._settings.starting_with(host)}
+        has_password = not endings.isdisjoint(PASSWORDS + _PASSWORD_FILES)
+        is_host = self._address.meaning is Meaning.HOST
+        return is_host and has_password and endings <= {"", "port", *_OF_LOGIN}
+
     def _names(self, prefix: Prefix, endings: Sequence[str]) -> list[str]:
         """Return the partners that exist, even if they are empty."""
-        if self._address.meaning is Meaning.HOST and prefix == self._prefixes.own:
+        if prefix == self._prefixes.own and self._has_login_after_host:
             of_login = (ending for ending in endings if ending in _OF_LOGIN)
             endings = (*endings, *(self._address.ending + ending for ending in of_login))
         letters = (name for ending in endings for name in partner_names(prefix, ending))

@@ -1,6 +1,7 @@
 """Decide whether a setting names a backing service, and find its kind and its port."""
 
 import re
+from functools import cached_property
 
 from service_precheck.catalogue.lookup import BACKING_SERVICES, service_named
 from service_precheck.catalogue.rows import Category, KnownService
@@ -77,17 +78,21 @@ class ServerIndex:
         return parsed
 
     def understood(self, key: Key) -> Key:
-        """Return the key of `REDMINE_DB_HOST` for `REDMINE_DB_MYSQL=db`, and any other unchanged.
+        """Return the key of `REDMINE_DB_HOST` for `REDMINE_DB_MYSQL=db`, or else the same key."""
+        return (self._may_be_host(key) and self._host_before_product) or key
 
-        Such a setting may also have the name of a database. So it needs an application's prefix and
-        a part of a login, and no other setting may name a database.
+    @cached_property
+    def _host_before_product(self) -> Key | None:
+        """The key for such a setting, which may also have the name of a database.
+
+        So it needs an application's prefix and a part of a login, and it must have no competitor.
         """
-        if not self._may_be_host(key):
-            return key
+        keys = list(map(key_named, self.settings.values))
+        key, *others = filter(self._may_be_host, keys)
         host = key._replace(meaning=Meaning.HOST, subject=key.words[:-1], ending="host")
-        others = (key_named(name) for name in self.settings.values if name != key.name)
-        has_other = any(self._may_be_host(other) or self._has_database(other) for other in others)
-        return host if _partners(self.settings, host, *_OF_LOGIN) and not has_other else key
+        if others or not _partners(self.settings, host, *_OF_LOGIN):
+            return None
+        return None if any(self._competes(other, key) for other in keys if other != key) else host
 
     def _may_be_host(self, key: Key) -> bool:
         if key.meaning is not Meaning.OTHER or len(key.words) < 3:
@@ -95,12 +100,18 @@ class ServerIndex:
         *_, category, kind = key.words
         product = product_named(kind) if CATEGORIES.get(category) is Category.DATABASE else None
         is_word = re.fullmatch(r"[\w.-]+", self.settings.values[key.name])
-        return bool(product and product.is_database and is_word)
+        return bool(product and product.is_database and is_word) and not key.suggests_secret
 
-    def _has_database(self, key: Key) -> bool:
-        services = (address.service for address in self.readable(key.name))
-        is_embedded = names_embedded_database(key, self.settings.values[key.name])
-        return is_embedded or any(known is None or known.is_database for known in services)
+    def _competes(self, other: Key, key: Key) -> bool:
+        """Return True if a setting may have a database's address, even one that we cannot use."""
+        value, named = self.settings.values[other.name], other.backing_service
+        is_for_database = other.category is Category.DATABASE or (named and named.is_database)
+        is_for_application = other.says_host and other.subject == key.words[:-2]
+        if value and other.is_address and (is_for_database or is_for_application):
+            return True
+        services = (address.service for address in self.readable(other.name))
+        has_server = any(known is None or known.is_database for known in services)
+        return has_server or names_embedded_database(other, value)
 
     def readable(self, name: str) -> list[Address]:
         """Return the same for a setting's name, or none if the gate cannot read its value."""
