@@ -169,7 +169,7 @@ test-system: .venv/dev.stamp .venv/docs.stamp
 
 test-services: .venv/dev.stamp
 	$(SERVERS) base services $(if $(filter smoke,$(ARGS)),,rust)
-	$(PYTEST) $(wildcard tests/*/real tests/protocols/*/real) -n $(WORKERS) --dist loadfile \
+	$(PYTEST) $(wildcard tests/*/real tests/*/*/real) -n $(WORKERS) --dist loadfile \
 		-m services $(ARGS)
 
 test-image: dist/image.stamp dist/package.stamp

@@ -29,6 +29,7 @@ COSTS = {
     "late user at MariaDB: mean delay": ("late-user/mysql/delay", "mean"),
     "late user at MariaDB: longest delay": ("late-user/mysql/delay", "max"),
     "late user at MariaDB: refused logins": ("late-user/mysql/refused", "mean"),
+    "the same with `#never-locks`: mean delay": ("late-user/mysql#never-locks/delay", "mean"),
     "start: CPU time": ("start/cpu", "median"),
     "start: elapsed time with CPU limit `100m`": ("start/limited", "median"),
     "start: peak memory": ("start/memory", "median"),

@@ -1,7 +1,7 @@
 """Measures how late programs exit if a server runs, but their user is created 10 to 110 s later.
 
 The gate retries quickly at PostgreSQL. MariaDB can lock an account, so the gate logs in no faster
-there than the kubelet restarts a container.
+there than the kubelet restarts a container, unless its target has `#never-locks`.
 
 All waits overlap. Each program has a user of its own in each wait, so the server's log shows its
 refused logins.
@@ -30,12 +30,14 @@ STAGGER_SECONDS = 1.5
 class Database:
     """A running server.
 
+    name: the middle of the keys of its rows.
     checker: wait4x's name for its protocol.
     addresses: the address that each program needs, with `{}` in place of the user.
     create: creates users with one statement or transaction.
     refusals: returns how often the server has refused a user.
     """
 
+    name: str
     checker: str
     addresses: dict[str, str]
     create: Callable[[Iterable[str]], object]
@@ -72,18 +74,20 @@ def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:
     with PostgreSQL() as postgresql, MariaDB() as mariadb, Launcher() as launcher:
         schedule = sched.scheduler()
         waits: dict[str, list[Wait]] = {}
-        for database in (_postgresql(postgresql), _mariadb(mariadb)):
+        databases = _postgresql(postgresql), _mariadb(mariadb), _mariadb(mariadb, "#never-locks")
+        for place, database in enumerate(databases):
             commands = {GATE: [gate], WAIT4X: [wait4x, database.checker, "--timeout=0"]}
             for number in range(count):
-                wait = Wait(database, {GATE: f"ours_{number}", WAIT4X: f"theirs_{number}"})
-                waits.setdefault(database.checker, []).append(wait)
+                suffix = f"{place}_{number}"
+                wait = Wait(database, {GATE: f"ours_{suffix}", WAIT4X: f"theirs_{suffix}"})
+                waits.setdefault(database.name, []).append(wait)
                 # Together, the waits cover the range evenly.
                 seconds = MIN_WAIT_SECONDS + width * (number + random.random())
                 end = MAX_WAIT_SECONDS + number * STAGGER_SECONDS
                 schedule.enter(end - seconds, 0, wait.begin, (launcher, commands))
                 schedule.enter(end, 0, wait.create_users)
         schedule.run()
-        for checker, own in waits.items():
+        for key, own in waits.items():
             late = {
                 name: [launcher.good(wait.runs[name]).ended - wait.created_at for wait in own]
                 for name in (GATE, WAIT4X)
@@ -91,8 +95,9 @@ def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:
             refused = {
                 name: [wait.database.refusals(wait.users[name]) for wait in own] for name in late
             }
-            yield Row(f"late-user/{checker}/delay", "s", late)
-            yield Row(f"late-user/{checker}/refused", "logins", refused, Goal(1, WAIT4X, "mean"))
+            yield Row(f"late-user/{key}/delay", "s", late)
+            goal = None if "#" in key else Goal(1, WAIT4X, "mean")
+            yield Row(f"late-user/{key}/refused", "logins", refused, goal)
 
 
 def _postgresql(server: PostgreSQL) -> Database:
@@ -103,10 +108,10 @@ def _postgresql(server: PostgreSQL) -> Database:
         return server.log.count(f'password authentication failed for user "{user}"')
 
     url = f"postgres://{{}}:{PASSWORD}@{server.address}/postgres?sslmode=disable"
-    return Database("postgresql", {GATE: url, WAIT4X: url}, create, refusals)
+    return Database("postgresql", "postgresql", {GATE: url, WAIT4X: url}, create, refusals)
 
 
-def _mariadb(server: MariaDB) -> Database:
+def _mariadb(server: MariaDB, option: str = "") -> Database:
     def create(users: Iterable[str]) -> None:
         accounts = ", ".join(f"{user}@'%' IDENTIFIED BY '{PASSWORD}'" for user in users)
         server.sql(f"CREATE USER {accounts}")
@@ -115,7 +120,7 @@ def _mariadb(server: MariaDB) -> Database:
         return server.log.count(f"Access denied for user '{user}'@")
 
     addresses = {
-        GATE: f"mysql://{{}}:{PASSWORD}@{server.place}",
+        GATE: f"mysql://{{}}:{PASSWORD}@{server.place}{option}",
         WAIT4X: f"{{}}:{PASSWORD}@tcp({server.place})/",
     }
-    return Database("mysql", addresses, create, refusals)
+    return Database(f"mysql{option}", "mysql", addresses, create, refusals)
