@@ -61,6 +61,15 @@ def test_the_severity(settings, verdicts, severity):
     assert down.is_optional == (severity == "minor")
 
 
+@pytest.mark.parametrize(
+    ("more", "severity"), [("DB_CONNECTION=sqlite", "minor"), ("A=1", "outage")]
+)
+def test_a_sidecar_that_never_starts(more, severity):
+    """The only server may be a leftover only beside SQLite."""
+    settings = f"KUBERNETES_SERVICE_HOST=10.96.0.1 | REDIS_URL=redis://:pw@localhost | {more}"
+    assert health(settings, {"localhost": DOWN}).severity == severity
+
+
 def test_the_options():
     """The user can say that the application needs all servers, or none."""
     assert health(DB, {"db": DOWN}, "auto#required").status == Status.FAIL
