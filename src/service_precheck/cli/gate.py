@@ -159,7 +159,9 @@ def _expanded(request: Request) -> Group:
         return expanded(request.root, request.environment, caller, may_be_empty=may_be_empty)
     except UsageError as error:
         first = error.errors[0]
-        if not request.command or first.kind is not ErrorKind.NO_SERVER:
+        # A dotenv file that nobody has named probably has the server.
+        is_harmless = first.kind is ErrorKind.NO_SERVER and not request.root.files.advice
+        if not (request.command and is_harmless):
             raise
         advice = "if the application may have none, write --allow-empty auto before --"
         raise UsageError(first._replace(correction=f"{first.correction}; {advice}")) from None
