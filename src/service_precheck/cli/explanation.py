@@ -92,7 +92,9 @@ def _plan(node: Node) -> Iterator[str]:
     """Yield the steps of an attempt, what the server must do, and when the gate goes on anyway."""
     targets = list(leaves(node))
     steps = {step for target in targets for step in plan_of(target).steps}
-    if plan_of(targets[0]).is_written_port or targets[0].settings or targets[0].found_in:
+    first = targets[0]
+    is_written_in_full = not (first.found_in or first.settings or plan_of(first).is_written_port)
+    if not is_written_in_full:
         yield from _lines("attempt", (step for step in Step if step in steps))
     required = {must for target in targets for must in target.must if _can_fail(target, must)}
     yield from _lines("server must", (must for must in Must if must in required))
@@ -102,9 +104,8 @@ def _plan(node: Node) -> Iterator[str]:
 
 def _can_fail(target: Target, must: Must) -> bool:
     """Return False for the question about writes, if a probe has no way to ask it."""
-    return must is not Must.TAKE_WRITES or any(
-        cause in WRITE_CAUSES for cause in target.scheme.causes
-    )
+    asks_about_writes = any(cause in WRITE_CAUSES for cause in target.scheme.causes)
+    return asks_about_writes or must is not Must.TAKE_WRITES
 
 
 def _fits(target: Target, waiver: Waiver) -> bool:

@@ -25,11 +25,7 @@ from service_precheck.targets.advice.foreign_syntax import (
 from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.groups import AUTO, Group
 from service_precheck.targets.input_files import read_input, source_name
-from service_precheck.targets.lines import (
-    TARGETS_VARIABLE,
-    annotation_lines,
-    lines,
-)
+from service_precheck.targets.lines import TARGETS_VARIABLE, annotation_lines, lines
 
 from .annotations import TARGETS_FILE
 
@@ -67,14 +63,14 @@ def read_request(
     timeout = parsed.options.get("timeout")
     for path in parsed.options["from"]:
         texts += lines(_read_file(path, "--from", timeout, errors), source_name(path))
-    if has_variable := TARGETS_VARIABLE in environment:
-        texts += lines(environment[TARGETS_VARIABLE], TARGETS_VARIABLE)
+    texts += lines(environment.get(TARGETS_VARIABLE, ""), TARGETS_VARIABLE)
     annotations = parsed.options.get("annotations")
     if annotations:
         path = os.path.join(annotations, TARGETS_FILE)
         texts += annotation_lines(_read_file(path, ANNOTATIONS_OPTION, timeout, errors), WAIT_FOR)
     # `rbac` runs on another machine than the gate, and reads no settings.
     reads_settings = ENV_FILE.name in parsed.options
+    has_variable = TARGETS_VARIABLE in environment
     if reads_settings and implies_auto(parsed, has_targets_variable=has_variable):
         texts.append((AUTO, "the default"))
     builder = builder_for(Variables(environment), probed=probed, allows_skipping=allows_skipping)

@@ -1,15 +1,16 @@
 """Find a second account for a database: its administrator, or a migration tool's user.
 
 With it, an application may create its own user, database or schema at its first start. The gate
-only needs to know that it exists, so this module reads no password.
+only needs to know that it exists, so this module changes no login.
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from service_precheck.catalogue.rows import Category
 
 from .logins.credentials import PASSWORDS, USERS
+from .servers.addresses import Place
 from .servers.search import Guess
 from .settings.names import Key, key_named
 from .settings.values import Settings
@@ -20,7 +21,7 @@ _MIGRATION_TOOLS = {"flyway", "liquibase"}
 _MIGRATORS = {*_MIGRATION_TOOLS, "migrate", "migration", "migrations", "migrator", "owner"}
 _ADMINISTRATORS = {"admin", "administrator", "dba", "root", "super", "superuser"}
 _ROLES = _ADMINISTRATORS | _MIGRATORS
-# This spares most names the slower tests.
+# Splitting each name into words would be slow with thousands of settings.
 _MAY_BE_ACCOUNT = re.compile("|".join((*_ROLES, *USERS)), re.IGNORECASE)
 # The accounts with which the servers' images begin
 _BUILT_IN = ("postgres", "root")
@@ -43,23 +44,31 @@ def has_second_account(
     if user in _BUILT_IN or any(known.category is not Category.DATABASE for known in services):
         return False
     databases = {found.connection.database for found in index.in_setting(own_settings[0])} - {""}
-    for name, value in index.settings.values.items():
-        # Laravel writes `null` for none.
-        if name in own_settings or value in ("", "null") or re.match(_OF_IMAGES, name):
+    for key in _candidates(index.settings, guess):
+        if key.name in own_settings:
             continue
-        if not (_MAY_BE_ACCOUNT.search(name) or name in guess.settings):
-            continue
-        key = key_named(name)
         has_role = not _ROLES.isdisjoint(key.words)
-        for other in (found.connection for found in index.in_setting(name)):
+        for other in (found.connection for found in index.in_setting(key.name)):
             # Migrations often bypass the pooler, so their URL may have another host.
-            is_same_server = name in guess.settings or (has_role and other.database in databases)
+            is_same_server = key.name in guess.settings or (
+                has_role and other.database in databases
+            )
             may_prepare = has_role or other.user in _BUILT_IN
             if is_same_server and may_prepare and other.user not in ("", user):
                 return True
         if _is_other_account(index.settings, key, user) and _is_for(index, key, guess):
             return True
     return False
+
+
+def _candidates(settings: Settings, guess: Guess) -> Iterator[Key]:
+    """Yield the settings that may have an account of the application."""
+    for name, value in settings.values.items():
+        # Laravel writes `null` for none.
+        has_value = value not in ("", "null")
+        may_be_account = name in guess.settings or _MAY_BE_ACCOUNT.search(name)
+        if has_value and may_be_account and not re.match(_OF_IMAGES, name):
+            yield key_named(name)
 
 
 def _is_other_account(settings: Settings, key: Key, user: str) -> bool:
@@ -84,13 +93,19 @@ def _is_other_account(settings: Settings, key: Key, user: str) -> bool:
 
 def _is_for(index: ConnectionIndex, key: Key, guess: Guess) -> bool:
     """Return False for `ADMIN_PASSWORD`, and for the account of another server."""
-    for end in range(len(key.words) - 1, 0, -1):
-        owners = index.with_prefix(key.words[:end])
-        if places := {place for name in owners for place in index.servers.places(name)}:
-            if places.isdisjoint(guess.places):
-                return False
-            break
+    places = _places_with_same_prefix(index, key)
+    if places and places.isdisjoint(guess.places):
+        return False
     if named := {known for known in products_in(key.name) if known.category.is_backing_service}:
         return any(address.service in (None, *named) for address in guess.addresses)
     is_of_database = any(CATEGORIES.get(word) is Category.DATABASE for word in key.words)
     return is_of_database or not _MIGRATION_TOOLS.isdisjoint(key.words)
+
+
+def _places_with_same_prefix(index: ConnectionIndex, key: Key) -> set[Place]:
+    """Return the hosts and ports in the addresses that share the longest prefix with a setting."""
+    for end in range(len(key.words) - 1, 0, -1):
+        owners = index.with_prefix(key.words[:end])
+        if places := {place for name in owners for place in index.servers.places(name)}:
+            return places
+    return set()

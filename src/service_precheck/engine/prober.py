@@ -438,6 +438,7 @@ def _account(leaf: Leaf) -> object:
 
 
 def _is_waiver_due(leaf: Leaf) -> bool:
+    """Return True if the time of a waiver has ended since the last verdict."""
     return leaf.waiver is not None and leaf.checked < leaf.skip_time <= clock.monotonic()
 
 

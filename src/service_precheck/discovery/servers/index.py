@@ -79,7 +79,8 @@ class ServerIndex:
 
     def understood(self, key: Key) -> Key:
         """Return the key of `REDMINE_DB_HOST` for `REDMINE_DB_MYSQL=db`, or else the same key."""
-        return (self._may_be_host(key) and self._host_before_product) or key
+        host = self._host_before_product if self._may_be_host(key) else None
+        return host or key
 
     @cached_property
     def _host_before_product(self) -> Key | None:
