@@ -6,8 +6,7 @@
 # `make image` builds the same files on Debian, with a reproducible digest (docs/installation.md).
 
 # The builder does not run the files it collects, so it needs no emulator for another architecture.
-FROM --platform=$BUILDPLATFORM debian:forky AS build
-RUN apt-get update && apt-get install --yes --no-install-recommends python3-venv
+FROM --platform=$BUILDPLATFORM python:3.14-slim-trixie AS build
 WORKDIR /project
 COPY requirements requirements
 RUN python3 -m venv /venv && /venv/bin/pip install --require-hashes -r requirements/build.txt

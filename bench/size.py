@@ -23,7 +23,7 @@ def measure(programs: Programs, *, quick: bool) -> Iterator[Row]:  # noqa: ARG00
         GATE: [image_bytes(ROOT / "dist/image") / MEGA],
         WAIT4X: [len(gzip.compress(Path(programs.wait4x).read_bytes())) / MEGA],
     }
-    yield Row("size/default", "MB", sizes, Goal(19.5))
+    yield Row("size/default", "MB", sizes, Goal(16.5))
     yield Row("size/full", "MB", {GATE: [image_bytes(ROOT / "dist/image-full") / MEGA]})
 
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from enum import StrEnum
 
-from image.root import PYTHON
+from image.python import PYTHON
 from service_precheck.engine.state import ExitStatus
 from service_precheck.targets import waivers
 

@@ -12,7 +12,8 @@ from spdx_tools.common.spdx_licensing import spdx_licensing
 from spdx_tools.spdx import model as spdx
 from spdx_tools.spdx.writer.json.json_writer import write_document_to_file
 
-from .packages import SUITE, Failed, Package
+from . import conda
+from .packages import RELEASE, SUITE, Failed, Package
 from .wheels import Wheel
 
 DOCUMENT_ID = "SPDXRef-DOCUMENT"
@@ -25,6 +26,8 @@ LICENCES = {
     "python-dateutil": "Apache-2.0 AND BSD-3-Clause",
     "webencodings": "BSD-3-Clause",
 }
+# Scanners have no advisories for conda-forge. They look these products up in the NVD instead.
+PRODUCTS = {"python": "python:python", "libmpdec": "bytereef:mpdecimal"}
 
 
 def write(
@@ -39,7 +42,7 @@ def write(
     ours = wheel_entry(project, "all")
     # The checksum of our wheel depends on the times of its files, which the image does not keep.
     ours.checksums = []
-    entries = [ours, *sorted(contents, key=lambda entry: entry.spdx_id)]
+    entries = [ours, _operating_system(), *sorted(contents, key=lambda entry: entry.spdx_id)]
     relationships = [spdx.Relationship(DOCUMENT_ID, spdx.RelationshipType.DESCRIBES, image.spdx_id)]
     relationships += [
         spdx.Relationship(image.spdx_id, spdx.RelationshipType.CONTAINS, entry.spdx_id)
@@ -57,21 +60,56 @@ def write(
     write_document_to_file(document, str(path))
 
 
-def debian_entry(package: Package, architecture: str) -> spdx.Package:
-    """Return the entry for a Debian package."""
+def package_entry(package: Package | conda.Package, architecture: str) -> spdx.Package:
+    """Return the entry for a package of Debian or conda-forge."""
+    if isinstance(package, Package):
+        return _debian_entry(package, architecture)
+    return _conda_entry(package, architecture)
+
+
+def _operating_system() -> spdx.Package:
+    """Return the entry from which a scanner learns whose advisories apply."""
+    return spdx.Package(
+        spdx_id="SPDXRef-OperatingSystem-debian",
+        name="debian",
+        version=RELEASE,
+        download_location=spdx.SpdxNoAssertion(),
+        files_analyzed=False,
+        primary_package_purpose=spdx.PackagePurpose.OPERATING_SYSTEM,
+    )
+
+
+def _debian_entry(package: Package, architecture: str) -> spdx.Package:
+    # Debian's advisories name the source package, such as `openssl` for `libssl3t64`.
+    upstream = quote(f"{package.source}@{package.source_version}", safe="")
     url = (
         f"pkg:deb/debian/{quote(package.name)}@{quote(package.version, safe='')}"
-        f"?arch={package.fields['Architecture']}&distro=debian-14"
+        f"?arch={package.fields['Architecture']}&distro=debian-{RELEASE}&upstream={upstream}"
     )
     sha256 = hashlib.sha256(package.deb.read_bytes()).hexdigest()
     entry = _entry(f"{architecture}-{package.name}", package.name, package.version, url, sha256)
     _, email = parseaddr(package.fields["Maintainer"])
     entry.supplier = spdx.Actor(spdx.ActorType.ORGANIZATION, "Debian", email)
     entry.file_name = package.deb.name
-    entry.source_info = (
-        f"From Debian {SUITE}, source package {package.source} {package.source_version}."
-        " The image contains only some of its files."
+    # Trivy reads the source package from these words.
+    entry.source_info = f"built package from: {package.source} {package.source_version}"
+    entry.comment = f"The image contains only some files of this package from Debian {SUITE}."
+    return entry
+
+
+def _conda_entry(package: conda.Package, architecture: str) -> spdx.Package:
+    name, version = package.name, package.version
+    url = (
+        f"pkg:conda/{name}@{version}"
+        f"?build={package.build}&channel={conda.CHANNEL}&subdir={package.platform}"
     )
+    entry = _entry(f"{architecture}-{name}", name, version, url, package.sha256)
+    entry.supplier = spdx.Actor(spdx.ActorType.ORGANIZATION, conda.CHANNEL)
+    entry.file_name = package.path
+    entry.license_declared = spdx_licensing.parse(package.licence)
+    cpe = f"cpe:2.3:a:{PRODUCTS[name]}:{version}:*:*:*:*:*:*:*"
+    category = spdx.ExternalPackageRefCategory.SECURITY
+    entry.external_references.append(spdx.ExternalPackageRef(category, "cpe23Type", cpe))
     return entry
 
 

@@ -83,7 +83,7 @@ def _write(
         print(f"{architecture}: {_sizes(partial, descriptors[-1])}")
         files = (file for layer in layers.values() for file in layer.values())
         packages = {file.package for file in files if file.package}
-        contents += [bom.debian_entry(package, architecture) for package in packages]
+        contents += [bom.package_entry(package, architecture) for package in packages]
         contents += [bom.wheel_entry(wheel, architecture) for wheel in source.wheels(variant)]
     digest = image.finish(descriptors, f"localhost/{name}:{variant.suffixed(version)}", labels)
     image.archive(output / variant.archive)

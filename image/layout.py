@@ -15,22 +15,24 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 
-from .packages import Package
+from . import conda, packages
 
 INDEX = "application/vnd.oci.image.index.v1+json"
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 CONFIG = "application/vnd.oci.image.config.v1+json"
 LAYER = "application/vnd.oci.image.layer.v1.tar+gzip"
 USER = "65532:65532"
+# The folder of the shared libraries.
+LIB = "precheck/lib"
 Json = dict[str, object]
 
 
 @dataclass(frozen=True)
 class File:
-    """A file, or a symbolic link if `link` is set. `package` is its Debian package, if any."""
+    """A file, or a symbolic link if `link` is set. Files of wheels have no `package`."""
 
     data: bytes = field(default=b"", repr=False)
-    package: Package | None = None
+    package: packages.Package | conda.Package | None = None
     executable: bool = False
     link: str = ""
 

@@ -15,10 +15,10 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-# Debian 14, the first with Python 3.14.
-SUITE = "forky"
-# Debian 12.11 and later also have its keys, and their mirrors have its packages.
-_MACHINE_SUITE = rf"(?<=\s)(?:bookworm|trixie|{SUITE})(?=(?:-updates|-security)?(?:\s|$))"
+# The image's release of Debian, and its code name.
+RELEASE, SUITE = "13", "trixie"
+# Debian 12.11 and later have its keys, and their mirrors have its packages.
+_MACHINE_SUITE = r"(?<=\s)(?:bookworm|trixie|forky)(?=(?:-updates|-security)?(?:\s|$))"
 # Debian's name for each architecture, and the kernel's.
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "service-precheck")
@@ -62,19 +62,16 @@ class Package:
 
 
 class Archive:
-    """Debian's archive for one architecture and suite."""
+    """Debian's archive for one architecture."""
 
-    def __init__(
-        self, architecture: str, cache: Path = CACHE, *, suite: str = SUITE, update: bool = True
-    ) -> None:
+    def __init__(self, architecture: str, cache: Path = CACHE, *, update: bool = True) -> None:
         self.architecture = architecture
-        self._suite = suite
         # The folder with the shared libraries in each package.
         self.lib = f"usr/lib/{MACHINES[architecture]}-linux-gnu"
         self._debs = cache / "debs"
         self._unpacked = cache / "unpacked" / architecture
         self._packages: dict[str, Package | None] = {}
-        self._state = cache / "apt" / f"{suite}-{architecture}"
+        self._state = cache / "apt" / f"{SUITE}-{architecture}"
         for folder in ("lists/partial", "archives/partial", "sources"):
             (self._state / folder).mkdir(parents=True, exist_ok=True)
         self._debs.mkdir(parents=True, exist_ok=True)
@@ -93,7 +90,7 @@ class Archive:
         """Return a package, as `get` does, but raise Failed if there is none."""
         package = self.get(name)
         if package is None:
-            raise Failed(f"Debian {self._suite} has no package {name} for {self.architecture}")
+            raise Failed(f"Debian {SUITE} has no package {name} for {self.architecture}")
         return package
 
     def dynamic_linker(self) -> str:
@@ -126,12 +123,9 @@ class Archive:
     def _configure(self) -> None:
         for old in (self._state / "sources").iterdir():
             old.unlink()
-        write_sources(self._state / "sources", self._suite)
+        write_sources(self._state / "sources")
         (self._state / "status").touch()
         lines = settings()
-        if self._suite != SUITE:
-            # A local mirror may be out of date. Only the image needs the newest packages.
-            lines.append('Acquire::Check-Valid-Until "false";')
         lines += [
             f'{name} "{value}";'
             for name, value in {

@@ -1,7 +1,7 @@
-"""Run Debian's Python, OpenSSL, patchelf, strip and libdeflate from their unpacked packages.
+"""Run Python, OpenSSL, patchelf, strip and libdeflate from their unpacked packages.
 
-Bytecode depends on the version of Python, and compressed data on that of libdeflate. With
-Debian's versions, the same packages give the same digest on every machine.
+Bytecode depends on the version of Python, and compressed data on that of libdeflate. The build uses
+none of the machine's versions, so the same packages give the same digest on every machine.
 """
 
 import platform
@@ -9,20 +9,19 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from . import conda
 from .packages import MACHINES, Archive, Failed
 
-PYTHON_VERSION = "3.14"
-INTERPRETER = f"usr/bin/python{PYTHON_VERSION}"
-INTERPRETER_PACKAGE = f"python{PYTHON_VERSION}-minimal"
-STDLIB = f"usr/lib/python{PYTHON_VERSION}"
-STDLIB_PACKAGES = (f"libpython{PYTHON_VERSION}-minimal", f"libpython{PYTHON_VERSION}-stdlib")
+# The paths in conda-forge's package.
+INTERPRETER = f"bin/python{conda.PYTHON_VERSION}"
+STDLIB = f"lib/python{conda.PYTHON_VERSION}"
 # These packages contain the shared libraries that the programs and the wheels need.
 LIBRARY_PACKAGES = (
     *("libc6", "libexpat1", "libffi8", "libgcc-s1", "libsqlite3-0"),
     *("libssl3t64", "libstdc++6", "libzstd1", "zlib1g"),
 )
 # Debian's strip for all architectures, and its library.
-STRIP_PACKAGES = ("binutils-multiarch", "libsframe3")
+STRIP_PACKAGES = ("binutils-multiarch", "libsframe1")
 # libdeflate writes gzip files that are 3% smaller than zlib's best.
 GZIP_PACKAGES = ("libdeflate-tools", "libdeflate0")
 BYTECODE = Path(__file__).with_name("bytecode.py")
@@ -84,15 +83,10 @@ class Toolchain:
             return file.read_bytes()
 
     def _python(self, *arguments: str | Path) -> bytes:
-        minimal, rest = (self._archive.need(name).folder for name in STDLIB_PACKAGES)
-        environment = {
-            "PYTHONHOME": str(minimal / "usr"),
-            "PYTHONPATH": f"{rest / STDLIB}:{rest / STDLIB / 'lib-dynload'}",
-            # Bytecode contains sets of strings. The order of their items depends on this seed.
-            "PYTHONHASHSEED": "0",
-        }
-        python = self._archive.need(INTERPRETER_PACKAGE).folder / INTERPRETER
-        return self._run(python, "-BPS", *arguments, environment=environment)
+        folder = conda.locked(self._archive.architecture)["python"].folder
+        # Bytecode contains sets of strings. The order of their items depends on the seed.
+        environment = {"PYTHONHOME": str(folder), "PYTHONHASHSEED": "0"}
+        return self._run(folder / INTERPRETER, "-BPS", *arguments, environment=environment)
 
     def _run(
         self, *command: str | Path, stdin: bytes = b"", environment: dict[str, str] | None = None

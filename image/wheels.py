@@ -10,13 +10,13 @@ import zipfile
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from .conda import PYTHON_VERSION
 from .packages import CACHE, MACHINES, Failed
-from .toolchain import PYTHON_VERSION
 from .variants import Variant
 
 PROJECT = Path(__file__).resolve().parent.parent
-# Debian 14 has glibc 2.43. pip prefers the platforms that come first.
-PLATFORMS = (*(f"manylinux_2_{minor}" for minor in range(43, 16, -1)), "manylinux2014")
+# Debian 13 has glibc 2.41. pip prefers the platforms that come first.
+PLATFORMS = (*(f"manylinux_2_{minor}" for minor in range(41, 16, -1)), "manylinux2014")
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,7 @@
 """Docker builds, loads and pulls the images of `make image`. This engine has containerd's store."""
 
 import json
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -13,7 +14,7 @@ from harness.guides import ROOT
 from harness.netns import inside
 from harness.process import need
 from harness.registry import oci_registry
-from image import packages, release, wheels
+from image import conda, packages, release, wheels
 from image.variants import Variant
 from tests.image.containers import Image
 from tools.servers import chroot
@@ -26,13 +27,14 @@ RUN rm /etc/apt/sources.list.d/* && echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/q
 COPY debian.* /etc/apt/sources.list.d/
 COPY apt.conf /etc/apt/
 COPY *.whl /wheels/
+COPY conda /root/.cache/service-precheck/conda/
 ENV PIP_NO_INDEX=1 PIP_FIND_LINKS=/wheels
 """
 
 
 @pytest.fixture(scope="module")
 def engine(own_image: Image) -> Iterator[Engine]:
-    """Return an engine whose `debian:forky` gets its packages in the same way as this machine."""
+    """Return an engine with a base for the builder, which gets its packages like this machine."""
     with running_engine("--config-file", HERE / "containerd-store.json") as engine:
         folder = engine.folder()
         (folder / "Dockerfile").write_text(BASE)
@@ -41,8 +43,10 @@ def engine(own_image: Image) -> Iterator[Engine]:
         python("pip", "download", f"--dest={folder}", "--requirement=requirements/build.txt")
         for wheel in wheels.download(Variant.FULL, own_image.architecture, offline=True):
             (folder / wheel.filename).write_bytes(wheel.data)
+        for package in conda.locked(own_image.architecture).values():
+            shutil.copytree(package.folder, folder / "conda" / package.sha256, symlinks=True)
         engine.import_root(chroot.BUILDER)
-        engine.docker("build", "--network=none", "--tag=debian:forky", folder)
+        engine.docker("build", "--network=none", "--tag=python:3.14-slim-trixie", folder)
         yield engine
 
 

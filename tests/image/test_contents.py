@@ -19,13 +19,15 @@ from spdx_tools.spdx.parser.parse_anything import parse_file
 from spdx_tools.spdx.validation.document_validator import validate_full_spdx_document
 
 from harness.process import need
+from image import conda
 from image.packages import CACHE, Archive
-from image.root import IMPLICIT_LIBRARIES
+from image.python import WITHOUT_LEGACY
+from image.system import IMPLICIT_LIBRARIES
 from image.variants import Variant
 from tests.image.containers import Image, Json
 
 ROOT = Path(__file__).parents[2]
-SITE_PACKAGES = "precheck/lib/python3/dist-packages"
+SITE_PACKAGES = "precheck/lib/python3.15/site-packages"
 COMMANDS = {f"precheck/bin/{name}" for name in ("service-precheck", "precheck", "kubectl-precheck")}
 PYTHON = "precheck/libexec/python3"
 CERTIFICATES = "precheck/share/certs/"
@@ -38,8 +40,8 @@ for name, bytecode, sources in pickle.load(sys.stdin.buffer):
 
 @pytest.mark.smoke
 def test_is_small(image: Image, variant: Variant) -> None:
-    """To pull the default image, a node downloads at most 19.5 MB. `full` has at most 36 MB."""
-    limit = 19_500_000 if variant is Variant.DEFAULT else 36_000_000
+    """To pull the default image, a node downloads at most 16.5 MB. `full` has at most 33 MB."""
+    limit = 16_500_000 if variant is Variant.DEFAULT else 33_000_000
     assert sum(layer["size"] for layer in image.manifest["layers"]) <= limit
 
 
@@ -117,8 +119,16 @@ def test_has_the_needed_shared_libraries(image: Image, tmp_path: Path) -> None:
 
 def test_every_file_comes_from_a_listed_package(image: Image, bill: Json, root: Path) -> None:
     """Each file outside the wheels comes from a package in the bill of materials."""
-    packages = debian(bill, image.architecture)
-    packaged: dict[str, set[bytes]] = {}
+    packages = system_packages(bill, image.architecture)
+    packaged = {"cryptography/hazmat/bindings/__init__.py": {WITHOUT_LEGACY.read_bytes()}}
+    compiled = set()
+    for package in conda.locked(image.architecture).values():
+        assert packages[package.name] == package.sha256
+        for path in package.folder.rglob("*"):
+            if path.suffix == ".py":
+                packaged[str(path.relative_to(package.folder))] = {path.read_bytes()}
+            elif path.is_file() and (data := path.read_bytes()).startswith(b"\x7fELF"):
+                compiled.add(machine_code(data))
     for deb in (CACHE / "debs").glob("*.deb"):
         if hashlib.sha256(deb.read_bytes()).hexdigest() in packages.values():
             for name, data in contents(deb).items():
@@ -132,7 +142,7 @@ def test_every_file_comes_from_a_listed_package(image: Image, bill: Json, root: 
     }
     modules = []
     for name, data in image.files().items():
-        if name in COMMANDS or name.startswith(SITE_PACKAGES):
+        if name in COMMANDS or re.match(f"{SITE_PACKAGES}/(?!cryptography/)", name):
             continue
         if name.startswith(CERTIFICATES):
             assert hashlib.sha256(data).hexdigest() in certificates, name
@@ -140,8 +150,10 @@ def test_every_file_comes_from_a_listed_package(image: Image, bill: Json, root: 
             assert Path(name).name in packages
         elif name.endswith(".pyc"):
             modules.append((name, data, packaged[without_prefix(name).removesuffix("c")]))
-        elif name == PYTHON:
-            assert machine_code(data) in set(map(machine_code, packaged["bin/python3.14"]))
+        elif name.startswith("precheck/conda-meta/"):
+            assert json.loads(data)["name"] in packages
+        elif name == PYTHON or "/lib-dynload/" in name or "/libmpdec." in name:
+            assert machine_code(data) in compiled, name
         elif name.endswith("/copyright"):
             assert name.split("/")[-2] in packages
         else:
@@ -218,7 +230,48 @@ def test_bill_of_materials_matches_the_image(image: Image, bill: Json) -> None:
             version = re.search(r"^Version: (.+)$", data.decode(), re.MULTILINE)
             assert version
             inside[Path(name).name] = version.group(1)
+        elif name.startswith("precheck/conda-meta/"):
+            inside[json.loads(data)["name"]] = json.loads(data)["version"]
     assert listed == inside
+
+
+@pytest.mark.smoke
+def test_scanners_can_match_python_and_openssl(image: Image, bill: Json) -> None:
+    """Python has the NVD's name, and OpenSSL the source package in Debian 13's advisories."""
+    entries = {entry["SPDXID"]: entry for entry in bill["packages"]}
+
+    def locators(name: str) -> list[str]:
+        entry = entries[f"SPDXRef-{image.architecture}-{name}"]
+        return [reference["referenceLocator"] for reference in entry["externalRefs"]]
+
+    assert re.fullmatch(r"cpe:2\.3:a:python:python:3\.15\.\d+(:\*){7}", locators("python")[1])
+    assert "&distro=debian-13&upstream=openssl%403." in locators("libssl3t64")[0]
+    assert b'VERSION_ID="13"' in image.files()["usr/lib/os-release"]
+
+
+def test_debian_has_each_symbol_that_python_needs(image: Image) -> None:
+    """conda-forge builds Python with its own libraries, which may be newer than Debian's."""
+    defined, needed = set(), {}
+    for name, data in image.files().items():
+        if name == PYTHON or re.fullmatch(r"precheck/lib/[^/]+|.*/lib-dynload/.*", name):
+            for symbol in ELFFile(io.BytesIO(data)).get_section_by_name(".dynsym").iter_symbols():
+                if symbol["st_shndx"] != "SHN_UNDEF":
+                    defined.add(symbol.name)
+                elif symbol["st_info"]["bind"] == "STB_GLOBAL":
+                    needed[symbol.name] = name
+    assert "SSL_new" in needed
+    assert {symbol: name for symbol, name in needed.items() if symbol not in defined} == {}
+
+
+@pytest.mark.parametrize("value", [None, "0"])
+def test_cryptography_leaves_the_environment(root: Path, value: str | None) -> None:
+    """It loads without OpenSSL's legacy provider, and a child gets the unchanged variables."""
+    name = "CRYPTOGRAPHY_OPENSSL_NO_LEGACY"
+    child = f"import os; print(os.environ.get('{name}'))"
+    code = f"import os, sys, cryptography.x509; os.execv(sys.executable, ['-', '-c', {child!r}])"
+    command = [need("chroot", "coreutils"), root, f"/{PYTHON}", "-Ic", code]
+    printed = subprocess.check_output(command, env={name: value} if value else {}, text=True)
+    assert printed == f"{value}\n"
 
 
 def test_bill_of_materials_is_valid(dist: Path, variant: Variant, bill: Json) -> None:
@@ -275,8 +328,8 @@ def bill(dist: Path, variant: Variant) -> Json:
     return loaded
 
 
-def debian(bill: Json, architecture: str) -> dict[str, str]:
-    """Return the SHA-256 of each Debian package of an architecture, by name."""
+def system_packages(bill: Json, architecture: str) -> dict[str, str]:
+    """Return the SHA-256 of each package of Debian or conda-forge, by name."""
     return {
         entry["name"]: entry["checksums"][0]["checksumValue"]
         for entry in bill["packages"]
@@ -301,11 +354,11 @@ def contents(deb: Path) -> dict[str, bytes]:
 
 def without_prefix(path: str) -> str:
     """Return the part of a path that is the same in a package and in the image."""
-    return re.sub(r"^usr/|^precheck/|(?<=lib/)\w+-linux-gnu/", "", path)
+    return re.sub(r"^.*/(dist|site)-packages/|^usr/|^precheck/|(?<=lib/)\w+-linux-gnu/", "", path)
 
 
 def machine_code(program: bytes) -> str:
-    """Return the digest of a program's instructions, which patchelf does not change."""
+    """Return the digest of a program's instructions, which strip and patchelf do not change."""
     section = ELFFile(io.BytesIO(program)).get_section_by_name(".text")
     assert section
     return hashlib.sha256(section.data()).hexdigest()

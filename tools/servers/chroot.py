@@ -53,7 +53,8 @@ OLDER = Root(
     ("busybox-static", "libjemalloc2", "musl", "postgresql-15", "python3", "redis-server"),
 )
 NEWER = Root("docker-newer", "sid", "extract", ("base-files", "busybox-static", "libssl3t64"))
-BUILDER = Root("docker-builder-14", "forky", "apt", ("ca-certificates",))
+# The tests have no registry with the Dockerfile's base. Debian 14 has the same version of Python.
+BUILDER = Root("docker-python", "forky", "apt", ("ca-certificates", "python3-venv"))
 
 
 def install(*roots: Root) -> None:
