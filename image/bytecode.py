@@ -23,8 +23,21 @@ def bytecode(source: bytes, path: str, *, keep_docstrings: bool) -> bytes:
     tree = ast.parse(source, path)
     if not keep_docstrings:
         _empty_docstrings(tree)
+    if "/service_precheck/" in path:
+        _drop_signatures(tree)
     code = compile(tree, path, "exec", dont_inherit=True)
     return MAGIC_NUMBER + UNCHECKED_HASH + source_hash(source) + marshal.dumps(code)
+
+
+def _drop_signatures(tree: ast.Module) -> None:
+    """Remove the annotations of our functions. Python would load them as one more function each."""
+    for node in ast.walk(tree):
+        # `monitor.records` reads the annotations of constructors.
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and node.name != "__init__":
+            node.returns = None
+            for argument in ast.walk(node.args):
+                if isinstance(argument, ast.arg):
+                    argument.annotation = None
 
 
 def _empty_docstrings(tree: ast.Module) -> None:
