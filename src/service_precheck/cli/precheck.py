@@ -6,6 +6,8 @@ import sys
 
 from service_precheck.system import cleanup, signals
 
+from .garbage import collect_late
+
 
 def main() -> int:
     """Run the subcommand on the command line, or else the gate. Return the exit status."""
@@ -15,6 +17,7 @@ def main() -> int:
         if number and signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, _unwind)
     signals.keep_exit_statuses()
+    collect_late()
     try:
         from . import dispatch  # noqa: PLC0415 without a handler, PID 1 would lose SIGTERM meanwhile
 
