@@ -4,11 +4,10 @@ The commands in `cli` read their own arguments with it, and `stack` those of the
 It prints nothing, opens no file, and collects the errors instead of stopping at the first one.
 """
 
-import argparse
 import re
 from collections.abc import Mapping, Sequence
 from functools import cache, partial
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, Any
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError, closest
 from service_precheck.core.runtime import Runtime
@@ -16,6 +15,9 @@ from service_precheck.targets.advice.foreign_syntax import Operand, option_advic
 from service_precheck.targets.masking import mask
 from service_precheck.targets.option import AnyOption, Option
 from service_precheck.targets.values import DURATION, FLAG, PATH, choice
+
+if TYPE_CHECKING:
+    from argparse import ArgumentParser, _ActionsContainer
 
 GATE = "service-precheck"
 VARIABLE_PREFIX = "PRECHECK_"
@@ -140,44 +142,31 @@ class Arguments:
         self.wants_version = False
 
 
-class Parser(argparse.ArgumentParser):
-    """The parser for a table of options. It collects the texts of each option in a list."""
-
-    def __init__(self, program: str, table: Sequence[AnyOption]) -> None:
-        super().__init__(
-            program,
-            formatter_class=partial(argparse.RawDescriptionHelpFormatter, width=HELP_COLUMNS),
-            add_help=False,
-            allow_abbrev=False,
-            exit_on_error=False,
-        )
-        # Unlike the parser, a group adds an option without a formatter. That would load Python's
-        # colour themes, and add a quarter to the instructions for checking a port.
-        self.options = self.add_argument_group("options")
-        for option in table:
-            self._add_option(option, has_variable=table == GATE_OPTIONS)
-
-    def error(self, message: str) -> NoReturn:
-        """Raise ArgumentError instead of printing the message, which may contain a secret."""
-        raise argparse.ArgumentError(None, message)
-
-    def _add_option(self, option: AnyOption, *, has_variable: bool) -> None:
-        meaning = option.meaning
-        if remarks := option.remarks():
-            meaning += f" ({'; '.join(remarks)})"
-        if has_variable:
-            meaning += f" [{variable(option)}]"
-        add = partial(self.options.add_argument, dest=option.name, action="append", help=meaning)
-        if option.kind is FLAG:
-            add(*spellings(option), action="append_const", const="true")
-            # Templates write `--quiet=false`, but argparse's flags take no value. See `_words`.
-            add(f"--{option.name}-value", help=argparse.SUPPRESS)
-        else:
-            add(*spellings(option), metavar=option.kind.shape)
+def add_option(group: _ActionsContainer, option: AnyOption, meaning: str | None = None) -> None:
+    """Add an option to a parser, which collects the option's texts in a list."""
+    add = partial(group.add_argument, *spellings(option), dest=option.name, help=meaning)
+    if option.kind is FLAG:
+        add(action="append_const", const="true")
+    else:
+        add(action="append", metavar=option.kind.shape)
 
 
 # Lint reads the command lines of thousands of gates.
-_parser = cache(Parser)
+@cache
+def _parser(table: tuple[AnyOption, ...]) -> ArgumentParser:
+    import argparse  # noqa: PLC0415 a command line without options does not need it
+
+    # argparse's own messages may contain a secret.
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False, exit_on_error=False)
+    # Unlike the parser, a group adds an option without a formatter. That would load Python's
+    # colour themes, and add a quarter to the instructions for checking a port.
+    group = parser.add_argument_group()
+    for option in table:
+        add_option(group, option)
+        if option.kind is FLAG:
+            # Templates write `--quiet=false`, but argparse's flags take no value. See `_words`.
+            group.add_argument(f"--{option.name}-value", dest=option.name, action="append")
+    return parser
 
 
 class _Word(str):  # noqa: SLOT000 it has attributes
@@ -242,14 +231,8 @@ def read_arguments(
     defaults = {option.name: option.value_if_absent for option in table}
     command = tuple(arguments[len(words) + 1 :])
     parsed = Arguments(defaults, command, is_gate=table == GATE_OPTIONS)
-    given: dict[str, list[str] | None] = {}
-    try:
-        namespace, rest = _parser(program, tuple(table)).parse_known_args(words)
-    except argparse.ArgumentError as error:
-        parsed.errors.append(_malformed_option(error, program, table))
-    else:
-        given = vars(namespace)
-        _read_rest(rest, parsed, program, table)
+    given, rest = _split(words, parsed, program, table)
+    _read_rest(rest, parsed, program, table)
     for option in table:
         if texts := given.get(option.name):
             _read_values(option, texts, "", parsed)
@@ -305,7 +288,7 @@ def with_advice(errors: Sequence[InvalidInput], arguments: Sequence[str]) -> lis
 
 
 def _words(arguments: Sequence[str], table: Sequence[AnyOption]) -> list[_Word]:
-    """Return the arguments with their numbers, in the spelling that `Parser` expects."""
+    """Return the arguments with their numbers, in the spelling that `_parser` expects."""
     flags_with_value = tuple(f"--{option.name}=" for option in table if option.kind is FLAG)
     words = []
     for number, text in enumerate(arguments, 1):
@@ -324,8 +307,24 @@ def _words(arguments: Sequence[str], table: Sequence[AnyOption]) -> list[_Word]:
     return words
 
 
+def _split(
+    words: list[_Word], parsed: Arguments, program: str, table: Sequence[AnyOption]
+) -> tuple[dict[str, list[str] | None], Sequence[str]]:
+    """Return the texts of each option, and the words that argparse does not know."""
+    if not any(word.startswith("-") for word in words):
+        return {}, words
+    from argparse import ArgumentError  # noqa: PLC0415 as in `_parser`
+
+    try:
+        namespace, rest = _parser(tuple(table)).parse_known_args(words)
+    except ArgumentError as error:
+        parsed.errors.append(_malformed_option(error.argument_name or "", program, table))
+        return {}, ()
+    return vars(namespace), rest
+
+
 def _read_rest(
-    words: list[str], parsed: Arguments, program: str, table: Sequence[AnyOption]
+    words: Sequence[str], parsed: Arguments, program: str, table: Sequence[AnyOption]
 ) -> None:
     """Sort the words that argparse does not know into operands and unknown options."""
     # The word after an unknown option may be its value, such as a password. No message may show it.
@@ -369,11 +368,9 @@ def _unknown_option(
     return InvalidInput("unknown option", advice, given=shown)
 
 
-def _malformed_option(
-    error: argparse.ArgumentError, program: str, table: Sequence[AnyOption]
-) -> InvalidInput:
+def _malformed_option(spelled: str, program: str, table: Sequence[AnyOption]) -> InvalidInput:
     """Return our error for one of argparse, whose own text repeats the input."""
-    names = (error.argument_name or "").split("/")
+    names = spelled.split("/")
     for option in table:
         if (name := f"--{option.name}") in names and option.kind is not FLAG:
             advice = f"write {name} {option.kind.shape}"

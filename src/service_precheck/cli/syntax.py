@@ -1,15 +1,17 @@
 """The description of a command. Its parser, help, completion and documentation come from it."""
 
 from collections.abc import Iterable, Mapping
-from typing import NamedTuple
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
 
 from service_precheck.arguments import (
     ENV_FILE,
     FROM,
     GATE,
     GATE_OPTIONS,
+    HELP_COLUMNS,
     Arguments,
-    Parser,
+    add_option,
     read_arguments,
     variable,
 )
@@ -23,6 +25,9 @@ from service_precheck.targets.option import AnyOption
 
 from .printing import print_error, wrapped_for_terminal
 from .sources import Request, read_request
+
+if TYPE_CHECKING:
+    from argparse import ArgumentParser
 
 
 class HelpRequested(Exception):
@@ -44,14 +49,28 @@ class Syntax(NamedTuple):
         command = command_name()
         return command if command == GATE else f"{command} {self.subcommand}"
 
-    def parser(self) -> Parser:
+    def parser(self) -> ArgumentParser:
         """Return the parser for the help and for completion."""
-        parser = Parser(self.program, self.options)
-        parser.usage = f"{self.program} {self.usage}"
-        parser.description = self.description
-        parser.options.add_argument("-h", "--help", action="store_true", help="show this help")
+        import argparse  # noqa: PLC0415 most starts do not need it
+
+        parser = argparse.ArgumentParser(
+            self.program,
+            usage=f"{self.program} {self.usage}",
+            description=self.description,
+            formatter_class=partial(argparse.RawDescriptionHelpFormatter, width=HELP_COLUMNS),
+            add_help=False,
+            allow_abbrev=False,
+        )
+        for option in self.options:
+            meaning = option.meaning
+            if remarks := option.remarks():
+                meaning += f" ({'; '.join(remarks)})"
+            if self.options == GATE_OPTIONS:
+                meaning += f" [{variable(option)}]"
+            add_option(parser, option, meaning)
+        parser.add_argument("-h", "--help", action="store_true", help="show this help")
         if self.options == GATE_OPTIONS:
-            parser.options.add_argument("--version", action="store_true", help="show the version")
+            parser.add_argument("--version", action="store_true", help="show the version")
         if FROM in self.options:
             parser.epilog = "$PRECHECK_TARGETS adds more targets, one per line."
         return parser
