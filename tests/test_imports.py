@@ -73,7 +73,7 @@ def test_auto_with_postgresql_and_redis(authority: Authority) -> None:
         modules = loaded("auto", f"env(DATABASE_URL){mark}{options}", env=env)
     modules -= loaded("-c", "pass", command=[sys.executable])
     assert "service_precheck.protocols.redis.probe" in modules
-    assert not modules & {"dataclasses", "pathlib"}
+    assert not modules & {"argparse", "dataclasses", "inspect", "pathlib", "random"}
     unused = ("check", "files", "tables")
     assert not modules & {f"service_precheck.migrations.{name}" for name in unused}
 

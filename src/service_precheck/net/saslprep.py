@@ -3,12 +3,14 @@
 Characters that are newer than Unicode 3.2 are not allowed.
 """
 
-import stringprep
-import unicodedata
-
 
 def prepared(text: str) -> str:
     """Return `text` normalized (section 2). Raises ValueError if SASLprep does not allow it."""
+    if text and text.isascii() and text.isprintable():
+        return text
+    import stringprep  # noqa: PLC0415 most passwords need no tables
+    import unicodedata  # noqa: PLC0415
+
     mapped = "".join(
         " " if stringprep.in_table_c12(c) else c for c in text if not stringprep.in_table_b1(c)
     )

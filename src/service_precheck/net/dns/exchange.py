@@ -165,7 +165,9 @@ class _Query:
     def _send(self, server: Server, opened: ExitStack) -> list[_Pending]:
         ident, query = self._encode(server)
         try:
-            sock = opened.enter_context(closing(sockets.udp(*server)))
+            sock = sockets.udp(*server)
+            # In Python 3.15, `enter_context` would import `inspect`, and slow down the start.
+            opened.callback(sock.close)
             sock.send(query)
         except OSError as error:
             self.failed[server] = _explain(error)

@@ -19,7 +19,7 @@ login takes one of the server's connections, even if the client has left. So the
 late reply before it logs in again.
 """
 
-import secrets
+import os
 import time
 from collections.abc import Iterator
 from contextlib import suppress
@@ -68,7 +68,7 @@ from .session import MySqlSession
 # For each server, the number of successive logins that ended without a result.
 _unfinished_logins: dict[tuple[str, int | None], int] = {}
 # Makes the user names of this process differ from those of earlier processes at the same address.
-_PROCESS_SUFFIX = secrets.token_hex(3)
+_PROCESS_SUFFIX = os.urandom(3).hex()
 # The longest delay after a login without a result, in seconds. With this delay, a hundred such
 # logins take an hour and a half.
 MAX_DELAY_SECONDS = 60.0
@@ -277,7 +277,7 @@ def _check_schema(target: Target, session: MySqlSession, attempt: Attempt) -> It
         yield "returns a row for the query"
 
 
-@expecting_migration()
+@expecting_migration
 def _check_query(server: Client, query: str, limit: float) -> None:
     started = clock.monotonic()
     try:

@@ -26,14 +26,14 @@ _AFTER_GRANTS = (
 _NEW_TABLE = "service_precheck_never_created (id INT PRIMARY KEY)"
 
 
-@expecting_migration()
+@expecting_migration
 def check_table(session: MySqlSession, table: str) -> str:
     """Check that the user may read a table."""
     session.select(f"SELECT 1 FROM {_quoted(table)} LIMIT 1", table)
     return f"has the table {printable(table)}"
 
 
-@expecting_migration()
+@expecting_migration
 def check_column(session: MySqlSession, text: str) -> str:
     """Check that the user may read TABLE.COLUMN, without reading a value."""
     table, column = split_column(text)

@@ -281,7 +281,7 @@ def _check_schema(target: Target, session: PostgresSession, attempt: Attempt) ->
         yield schema.check_create(session)
 
 
-@expecting_migration()
+@expecting_migration
 def _check_query(spec: Spec, server: Client, set_path: str, attempt: Attempt) -> None:
     left = attempt.deadline - clock.monotonic()
     try:

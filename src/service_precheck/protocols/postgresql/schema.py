@@ -63,7 +63,7 @@ def check_extension(session: PostgresSession, extension: str) -> str:
     raise blocked(Cause.MISSING_OBJECT, f"{session.peer} offers no extension {shown}", hint)
 
 
-@expecting_migration()
+@expecting_migration
 def check_table(session: PostgresSession, table: str) -> str:
     """Check a table's entry in the catalog. Then run a read of it that returns no rows."""
     relation = _find(
@@ -94,7 +94,7 @@ def check_table(session: PostgresSession, table: str) -> str:
     return f"has the table {shown}"
 
 
-@expecting_migration()
+@expecting_migration
 def check_column(session: PostgresSession, text: str) -> str:
     """Check that the user may read TABLE.COLUMN, even while a later migration locks the table."""
     table, column = split_column(text)

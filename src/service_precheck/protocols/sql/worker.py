@@ -120,7 +120,7 @@ async def _check_async(engine: sa.Engine, tables: list[str], query: str) -> None
         await connection.run_sync(_check, tables, query)
 
 
-@expecting_migration()
+@expecting_migration
 def _check(connection: sa.Connection, tables: list[str], query: str) -> None:
     """Run the ping and the checks. SQLAlchemy rolls back when the connection closes."""
     assert connection.connection.dbapi_connection is not None
