@@ -7,7 +7,6 @@ attempt. Errors in the input raise `UsageError` before the first probe.
 
 import atexit
 import logging
-import math
 import os
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
@@ -17,7 +16,6 @@ from service_precheck.core.errors import InvalidInput, Masked, PrecheckError, Us
 from service_precheck.core.runtime import Caller
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Gate
-from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import ExitStatus, GateSettings, Outcome, State, warnings
 from service_precheck.engine.workers import Workers
 from service_precheck.reading import expanded, parse_all
@@ -92,7 +90,7 @@ def wait(
 def wait_for(root: Group, settings: GateSettings) -> Outcome:
     """Do what `wait` does. `root` contains the targets, already parsed."""
     with _workers() as workers:
-        return _ready(Gate(root, settings, _Silent(), workers=workers).run())
+        return _ready(Gate(root, settings, workers=workers).run())
 
 
 def check(*targets: str) -> Outcome:
@@ -120,7 +118,7 @@ def look(root: Group, on_defect: Callable[[BaseException], None] | None = None) 
     `on_defect` receives each unexpected exception of a probe.
     """
     with _workers() as workers:
-        gate = Gate(root, GateSettings(once=True), _Silent(), workers=workers, on_defect=on_defect)
+        gate = Gate(root, GateSettings(once=True), workers=workers, on_defect=on_defect)
         return gate.run()
 
 
@@ -135,7 +133,7 @@ async def wait_async(
 
     workers = Workers()
     root = parsed(targets, Caller.GATE_WITH_COMMAND)
-    gate = Gate(root, _settings(timeout, interval, keep_waiting), _Silent(), workers=workers)
+    gate = Gate(root, _settings(timeout, interval, keep_waiting), workers=workers)
     outcome: Future[Outcome] = Future()
 
     def run() -> None:
@@ -256,24 +254,3 @@ def _end_threads() -> None:
     """
     cleanup.before_exit()
     threads.join_all(EXIT_TIMEOUT_SECONDS)
-
-
-class _Silent:
-    """A report that shows nothing."""
-
-    wake = math.inf
-    verbose = False
-
-    def begin(self, gate: Progress) -> None: ...
-
-    def changed(self, state: State) -> None: ...
-
-    def lasted(self, state: State) -> None: ...
-
-    def attempted(self, state: State) -> None: ...
-
-    def noted(self, name: str, text: str) -> None: ...
-
-    def tick(self, now: float) -> None: ...
-
-    def end(self, outcome: Outcome) -> None: ...

@@ -32,6 +32,8 @@ from service_precheck import (
 )
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
+from service_precheck.engine.gate import Gate
+from service_precheck.engine.reports import Report
 from service_precheck.reading import parse
 from service_precheck.system import threads
 from service_precheck.targets import schemes
@@ -58,6 +60,15 @@ def until_gone(limit: float = LIMIT) -> list[str]:
     return left
 
 
+def on_change(monkeypatch: pytest.MonkeyPatch, changed) -> None:
+    """Let the library's gates pass each changed state to a function."""
+    report = Report()
+    report.changed = changed
+    monkeypatch.setattr(
+        "service_precheck.library.Gate", lambda *given, **named: Gate(*given, report, **named)
+    )
+
+
 @pytest.mark.slow
 def test_wait_returns_when_all_targets_are_ready(
     enter: Enter, monkeypatch: pytest.MonkeyPatch
@@ -66,11 +77,11 @@ def test_wait_returns_when_all_targets_are_ready(
     early = enter(Server(hang))
     late = enter(Server(hang, opened=False))
 
-    def open_after_a_refusal(_: object, state: State) -> None:
+    def open_after_a_refusal(state: State) -> None:
         if state.name == "late" and late.opened_at is None:
             late.open()
 
-    monkeypatch.setattr("service_precheck.library._Silent.changed", open_after_a_refusal)
+    on_change(monkeypatch, open_after_a_refusal)
     outcome = wait(early.address, f"{late.address}#name=late", timeout=LIMIT)
     assert outcome
     assert outcome.ready
@@ -268,7 +279,7 @@ def test_interrupt_ends_a_wait(enter: Enter, monkeypatch: pytest.MonkeyPatch) ->
     end."""
     closed = enter(Server(hang, opened=False))
     killer = threading.Timer(0.2, os.kill, [os.getpid(), signal.SIGINT])
-    monkeypatch.setattr("service_precheck.library._Silent.changed", lambda *_: killer.start())
+    on_change(monkeypatch, lambda *_: killer.start())
     with pytest.raises(KeyboardInterrupt):
         wait(closed.address, timeout=LIMIT)
     killer.join()

@@ -234,7 +234,7 @@ def wait(
             is_in_pod=is_in_pod,
             precedes_application=has_command or is_init_container,
         ),
-        formats.choose(
+        *formats.choose(
             options["output"],
             options["verbose"],
             options["quiet"],

@@ -69,8 +69,7 @@ class Gate:
         self,
         root: Group,
         settings: GateSettings,
-        report: Report,
-        *,
+        *reports: Report,
         workers: Workers | None = None,
         shared: Shared | None = None,
         on_defect: Callable[[BaseException], None] | None = None,
@@ -82,7 +81,7 @@ class Gate:
         self._reason_to_open = reason_to_open
         self.settings = settings
         self.begun = clock.monotonic()
-        self._report = report
+        self._reports = reports
         self._tree = Tree(root, self.begun, once=settings.once, allows_skipping=not settings.once)
         self._changes = ChangeFilter(self._tree)
         self._prober = Prober(
@@ -94,7 +93,7 @@ class Gate:
             workers=workers,
             shared=shared or Shared(precedes_login=settings.precedes_application),
             on_defect=on_defect,
-            on_note=report.noted,
+            on_note=self._log_note,
         )
         timeout = FOREVER if settings.timeout is None else settings.timeout
         self._deadlines = Deadlines(self._tree, self.begun + timeout)
@@ -129,15 +128,16 @@ class Gate:
         If a dependency fails, or its probe has a defect, this raises no exception. Any exception is
         a defect in the engine.
         """
-        self._report.begin(self)
+        for report in self._reports:
+            report.begin(self)
         # Reap children only in the gate's own process. A program that uses the library has other
         # children, which it must reap itself.
         reaping = os.getpid() == 1 and signals.owns_children
         for name, note in self._notes:
-            self._report.noted(name, note)
+            self._log_note(name, note)
         for leaf in self._tree.leaves:
             for note in leaf.plan.target.notes:
-                self._report.noted(reported(leaf).plan.name, note)
+                self._log_note(reported(leaf).plan.name, note)
             self._prober.probe_at(leaf, self.begun)
         sleeping_until = FOREVER
         while True:
@@ -153,10 +153,7 @@ class Gate:
                 self._consider(leaf)
             if self._prober.shortage and self._tree.unchecked:
                 self._explain_shortage()
-            for state in self._changes.lasting(now):
-                self._report.lasted(state)
-            if self._report.wake <= now:
-                self._report.tick(now)
+            self._report_progress(now)
             sleeping_until = self._next_event(now)
             news = self._prober.take(sleeping_until - clock.monotonic())
             if news is not None:
@@ -169,14 +166,15 @@ class Gate:
                 cleanup.reap_orphans()
         outcome = Outcome(status, self.waited(), self.states(), opened_by_hand=reason)
         self._prober.close()
-        self._report.end(outcome)
+        for report in self._reports:
+            report.end(outcome)
         return outcome
 
     def _next_event(self, now: float) -> float:
         """Return the time at which the loop must run again, even if no verdict arrives."""
         times = (
             now + (REASON_POLL_SECONDS if self._reason_to_open else MAX_SLEEP_SECONDS),
-            self._report.wake,
+            *(report.wake for report in self._reports),
             self._changes.next_lasting,
             self._prober.next_due,
             self._deadlines.next,
@@ -233,8 +231,9 @@ class Gate:
         else:
             self._rejected_since.pop(leaf, None)
         self._needs_restart |= self._may_have_old_variables(leaf, verdict)
-        if self._report.verbose:
-            self._report.attempted(self._tree.state(reported(leaf)))
+        for report in self._reports:
+            if report.verbose:
+                report.attempted(self._tree.state(reported(leaf)))
         self._report_changes(leaf)
 
     def _may_have_old_variables(self, leaf: Leaf, verdict: Verdict) -> bool:
@@ -273,7 +272,7 @@ class Gate:
         if failed_first and self._advise is not None:
             note = self._advise(leaf.plan.target)
             if note:
-                self._report.noted(leaf.plan.name, note)
+                self._log_note(leaf.plan.name, note)
 
     def _is_lost(self, leaf: Leaf, verdict: Verdict) -> bool:
         """Return True if a ready target fails the last check, but may come back."""
@@ -283,7 +282,20 @@ class Gate:
 
     def _report_changes(self, node: Node) -> None:
         for state in self._changes.news(node):
-            self._report.changed(state)
+            for report in self._reports:
+                report.changed(state)
+
+    def _report_progress(self, now: float) -> None:
+        for state in self._changes.lasting(now):
+            for report in self._reports:
+                report.lasted(state)
+        for report in self._reports:
+            if report.wake <= now:
+                report.tick(now)
+
+    def _log_note(self, name: str, text: str) -> None:
+        for report in self._reports:
+            report.noted(name, text)
 
     def _judge(self, now: float) -> ExitStatus | None:
         """Return the exit status, or None if the gate has to keep waiting."""

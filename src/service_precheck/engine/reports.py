@@ -1,5 +1,6 @@
-"""The interface between a gate and its report."""
+"""The interface between a gate and its reports."""
 
+import math
 from typing import Protocol
 
 from .state import GateSettings, Outcome, State
@@ -18,19 +19,17 @@ class Progress(Protocol):
         """Return the state of each dependency, in the order given."""
 
 
-class Report(Protocol):
-    """Receives the events of a gate. None of its methods may block."""
+class Report:
+    """Receives the events of a gate, and ignores them by default. None of its methods may block."""
 
-    @property
-    def wake(self) -> float:
-        """The `monotonic()` time at which the gate should call `tick`."""
-
-    @property
-    def verbose(self) -> bool:
-        """True if the gate should call `attempted` for each verdict."""
+    # The `monotonic()` time at which the gate should call `tick`.
+    wake = math.inf
+    # True if the gate should call `attempted` for each verdict.
+    verbose = False
 
     def begin(self, gate: Progress) -> None:
         """Handle the start of the gate, before the first attempt."""
+        self._gate = gate
 
     def changed(self, state: State) -> None:
         """Handle a dependency that became ready, was lost, failed, or has a new cause."""

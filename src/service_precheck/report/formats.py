@@ -8,8 +8,7 @@ once.
 import os
 
 from service_precheck.arguments import TERMINATION_LOG
-from service_precheck.engine.reports import Progress, Report
-from service_precheck.engine.state import Outcome, State
+from service_precheck.engine.reports import Report
 from service_precheck.system.environment import HAS_JOB_CONTROL
 from service_precheck.system.files import file_version
 
@@ -19,52 +18,10 @@ from .terminal import is_shared
 from .termination import TerminationLog
 
 
-class CombinedReport:
-    """Passes each event on to several reports."""
-
-    def __init__(self, reports: list[Report]) -> None:
-        self._reports = reports
-        self.verbose = any(report.verbose for report in reports)
-
-    @property
-    def wake(self) -> float:
-        return min(report.wake for report in self._reports)
-
-    def begin(self, gate: Progress) -> None:
-        for report in self._reports:
-            report.begin(gate)
-
-    def changed(self, state: State) -> None:
-        for report in self._reports:
-            report.changed(state)
-
-    def lasted(self, state: State) -> None:
-        for report in self._reports:
-            report.lasted(state)
-
-    def attempted(self, state: State) -> None:
-        for report in self._reports:
-            if report.verbose:
-                report.attempted(state)
-
-    def noted(self, name: str, text: str) -> None:
-        for report in self._reports:
-            report.noted(name, text)
-
-    def tick(self, now: float) -> None:
-        for report in self._reports:
-            if report.wake <= now:
-                report.tick(now)
-
-    def end(self, outcome: Outcome) -> None:
-        for report in self._reports:
-            report.end(outcome)
-
-
 def choose(
     format_name: str, verbose: bool, quiet: bool, termination_log: str, *, keeps_result: bool
-) -> Report:
-    """Return the report that these options of the gate select. See also `TerminationLog`."""
+) -> list[Report]:
+    """Return the reports that these options of the gate select. See also `TerminationLog`."""
     output.find_closed_descriptors()
     reports: list[Report] = []
     if format_name in ("auto", "live") and not HAS_JOB_CONTROL:
@@ -82,7 +39,7 @@ def choose(
     if termination_log != TERMINATION_LOG or file_version(termination_log):
         # By default, this file exists only in Kubernetes.
         reports.append(TerminationLog(termination_log, keeps_result=keeps_result))
-    return CombinedReport(reports) if len(reports) > 1 else reports[0]
+    return reports
 
 
 def _live_or_plain(verbose: bool) -> Report:

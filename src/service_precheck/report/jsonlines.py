@@ -6,12 +6,11 @@ stay within this limit, long texts and lists are cut.
 
 import itertools
 import json
-import math
 from datetime import UTC, datetime
 from typing import NamedTuple
 
 from service_precheck.core.text import escaped
-from service_precheck.engine.reports import Progress
+from service_precheck.engine.reports import Progress, Report
 from service_precheck.engine.state import (
     ExitStatus,
     Outcome,
@@ -50,11 +49,8 @@ class Limits(NamedTuple):
 LIMITS = (Limits(500, 50), Limits(250, 10), Limits(100, 5), Limits(20, 2))
 
 
-class JsonLines:
+class JsonLines(Report):
     """Writes events to a descriptor. With `quiet`, it writes only the last event of a failure."""
-
-    # `begin` sets this.
-    _gate: Progress
 
     def __init__(self, descriptor: int, verbose: bool, quiet: bool) -> None:
         self._descriptor = descriptor
@@ -63,10 +59,9 @@ class JsonLines:
         # from a gap in the numbers.
         self._numbers = itertools.count(1)
         self.verbose = verbose and not quiet
-        self.wake = math.inf
 
     def begin(self, gate: Progress) -> None:
-        self._gate = gate
+        super().begin(gate)
         signals.before_exit.append(self._ended_by)
         if not self._quiet:
             self.wake = clock.monotonic() + REMINDER_SECONDS

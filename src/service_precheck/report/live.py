@@ -4,13 +4,12 @@ The report restores the terminal at the end, at a signal and at Ctrl-Z.
 Once the gate is in the background, it continues with plain lines.
 """
 
-import math
 import os
 import signal
 import time
 
 from service_precheck.core.text import seconds
-from service_precheck.engine.reports import Progress
+from service_precheck.engine.reports import Progress, Report
 from service_precheck.engine.state import Outcome, State, blocking, warnings
 from service_precheck.system import clock, signals
 
@@ -29,11 +28,8 @@ MIN_FRAME_SECONDS = 0.125
 MAX_CPU_SHARE = 0.05
 
 
-class Live:
+class Live(Report):
     """Draws on a terminal. With `verbose`, it shows the number of attempts."""
-
-    # `begin` sets this.
-    _gate: Progress
 
     def __init__(self, descriptor: int, verbose: bool) -> None:
         self._descriptor = descriptor
@@ -47,10 +43,9 @@ class Live:
         self._notes: list[str] = []
         self._due = 0.0
         self.verbose = verbose
-        self.wake = math.inf
 
     def begin(self, gate: Progress) -> None:
-        self._gate = gate
+        super().begin(gate)
         self._due = self.wake = clock.monotonic() + FIRST_FRAME_SECONDS
         signals.before_exit.append(self._ended_by)
         restores.append(self._display.restore)

@@ -4,11 +4,9 @@ A hint appears when its cause has lasted a few seconds. It cannot wait until the
 in a pod may wait forever.
 """
 
-import math
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.text import seconds
-from service_precheck.engine.reports import Progress
+from service_precheck.engine.reports import Progress, Report
 from service_precheck.engine.state import Outcome, State, blocking, starts_anyway_in, warnings
 from service_precheck.system import clock, signals
 
@@ -43,11 +41,8 @@ MAX_NAMED = 5
 URGENT_CAUSES = (Cause.FORBIDDEN, Cause.LOCAL, Cause.AMBIGUOUS_NAME)
 
 
-class Plain:
+class Plain(Report):
     """Writes lines to a descriptor. With `quiet`, it writes only the last message of a failure."""
-
-    # `begin` sets this.
-    _gate: Progress
 
     def __init__(self, descriptor: int, verbose: bool, quiet: bool) -> None:
         self._descriptor = descriptor
@@ -62,10 +57,9 @@ class Plain:
         self._explained: dict[str, tuple[str, float]] = {}
         self._has_announced_limit = False
         self.verbose = verbose and not quiet
-        self.wake = math.inf
 
     def begin(self, gate: Progress) -> None:
-        self._gate = gate
+        super().begin(gate)
         if not self._quiet:
             self.wake = clock.monotonic() + REMINDER_SECONDS
         signals.before_exit.append(self._ended_by)

@@ -21,7 +21,7 @@ from contextlib import suppress
 from service_precheck.arguments import TERMINATION_LOG
 from service_precheck.core.causes import Cause
 from service_precheck.core.text import seconds
-from service_precheck.engine.reports import Progress
+from service_precheck.engine.reports import Report
 from service_precheck.engine.state import Outcome, State, unchecked_logins
 from service_precheck.system import clock, threads
 from service_precheck.system.files import NONBLOCKING
@@ -35,14 +35,11 @@ UPDATE_SECONDS = 10.0
 WRITE_TIMEOUT_SECONDS = 1.0
 
 
-class TerminationLog:
+class TerminationLog(Report):
     """Keeps the file at `path` up to date. Write errors are ignored.
 
     Unless it `keeps_result`, the file is empty once the gate has opened.
     """
-
-    # `begin` sets this.
-    _gate: Progress
 
     def __init__(self, path: str, *, keeps_result: bool = True) -> None:
         self._path = path
@@ -53,11 +50,6 @@ class TerminationLog:
         self._waits: dict[str, str] = {}
         # True once the file system has not responded in time. Then nothing is written again.
         self._is_hung = False
-        self.verbose = False
-        self.wake = math.inf
-
-    def begin(self, gate: Progress) -> None:
-        self._gate = gate
 
     def changed(self, state: State) -> None:
         if not state.members and not state.optional:
@@ -74,15 +66,6 @@ class TerminationLog:
         elif state.ready and (cause := self._causes.get(state.name)):
             wait = f"waited {seconds(state.waited)} for {name(state)}, last cause: {cause}"
             self._waits[state.name] = wait
-
-    def lasted(self, state: State) -> None:
-        """Do nothing, because the file always has the hints."""
-
-    def attempted(self, state: State) -> None:
-        """Do nothing, because the file shows only changes."""
-
-    def noted(self, name: str, text: str) -> None:
-        """Do nothing, because the file shows only changes."""
 
     def tick(self, now: float) -> None:
         self.wake = now + UPDATE_SECONDS
