@@ -84,13 +84,14 @@ class Gate:
         self._reports = reports
         self._tree = Tree(root, self.begun, once=settings.once, allows_skipping=not settings.once)
         self._changes = ChangeFilter(self._tree)
+        self._workers = workers or Workers()
         self._prober = Prober(
             self._tree,
             self.begun,
             interval=settings.interval,
             once=settings.once,
             polls=True,
-            workers=workers,
+            workers=self._workers,
             shared=shared or Shared(precedes_login=settings.precedes_application),
             on_defect=on_defect,
             on_note=self._log_note,
@@ -120,7 +121,7 @@ class Gate:
     def cancel(self) -> None:
         """Give up soon, as if time had run out. Any thread may call this."""
         self._cancelled = True
-        self._prober.wake()
+        self._workers.wake()
 
     def run(self) -> Outcome:
         """Wait until the gate opens, fails or gives up, and return the outcome.
@@ -151,14 +152,14 @@ class Gate:
                 break
             for leaf in self._prober.due(now):
                 self._consider(leaf)
-            if self._prober.shortage and self._tree.unchecked:
+            if self._workers.shortage and self._tree.unchecked:
                 self._explain_shortage()
             self._report_progress(now)
             sleeping_until = self._next_event(now)
             news = self._prober.take(sleeping_until - clock.monotonic())
             if news is not None:
                 self._note(*news)
-            if self._prober.runs_inline:
+            if self._workers.runs_inline:
                 # Without threads, `take` makes the attempts itself and returns late. This does not
                 # mean that the process was suspended.
                 sleeping_until = FOREVER
@@ -207,7 +208,7 @@ class Gate:
         for leaf in self._prober.waiting():
             if leaf.verdict is None:
                 leaf.verdict = Verdict(
-                    Cause.LOCAL, f"waiting for a free thread: {self._prober.shortage}"
+                    Cause.LOCAL, f"waiting for a free thread: {self._workers.shortage}"
                 )
                 self._report_changes(leaf)
 

@@ -62,11 +62,11 @@ class Prober:
         tree: Tree,
         begun: float,
         *,
+        workers: Workers,
         interval: float | None = None,
         once: bool = False,
         stops_at_final: bool = False,
         polls: bool = False,
-        workers: Workers | None = None,
         shared: Shared | None = None,
         on_defect: Callable[[BaseException], None] | None = None,
         on_note: Callable[[str, str], None] = lambda _name, _text: None,
@@ -79,7 +79,6 @@ class Prober:
         self._stops_at_final = stops_at_final
         # If True, poll closed ports between the attempts. See `net.port_poll`.
         self._polls = polls
-        workers = workers or Workers()
         self._workers = workers
         shared = shared or Shared()
         self._sessions = {
@@ -193,17 +192,12 @@ class Prober:
         pacing.activity = Activity.PROBING
         self._workers.submit(leaf, partial(session.probe, order))
 
-    @property
-    def shortage(self) -> str:
-        """The reason why no more threads can be started, or an empty string."""
-        return self._workers.shortage
-
     def waiting(self) -> list[Leaf]:
         """Return the leaves whose attempts have not begun yet, because no thread is free."""
         return [leaf for leaf in self._awaited if self._began(leaf) == FOREVER]
 
     def take(self, timeout: float) -> tuple[Leaf, Verdict] | None:
-        """Return the next verdict and its leaf, or None after `wake` or the timeout."""
+        """Return the next verdict and its leaf, or None after `Workers.wake` or the timeout."""
         done = self._workers.take(timeout)
         if done is None:
             return None
@@ -412,15 +406,6 @@ class Prober:
             if not leaf.running:
                 self.probe_at(leaf, now)
         return self.confirmation.is_complete
-
-    @property
-    def runs_inline(self) -> bool:
-        """True if no thread can be started, so that `take` makes the attempts itself."""
-        return self._workers.runs_inline
-
-    def wake(self) -> None:
-        """Make `take` return at once. Any thread may call this."""
-        self._workers.wake()
 
     def close(self) -> None:
         """Close the connections that attempts left open.

@@ -157,12 +157,12 @@ class Watcher:
         if tallies or self._tallies:
             self._tallies = {tally.name: tally for tally in tallies}
             self._has_new_tallies = True
-            self._prober.wake()
+            self._workers.wake()
 
     def close(self) -> None:
         """Make `run` return soon. Any thread may call this."""
         self._closed = True
-        self._prober.wake()
+        self._workers.wake()
 
     def abandon(self) -> None:
         """Stop in a forked child, without touching the parent's locks and connections.
