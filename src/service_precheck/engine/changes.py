@@ -1,7 +1,6 @@
 """Decide which changes in the tree the gate reports."""
 
 import math
-from collections import defaultdict
 from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause
@@ -20,27 +19,16 @@ Reason = tuple[Cause | None, str]
 
 
 class _NodeHistory:
-    """The past of one node. The text about a group is slow to build, so it is not compared."""
+    """A node since its status last changed. The text about a group is too slow to compare."""
 
-    def __init__(self) -> None:
-        self.ready = False
-        self.failed = False
-        self.skipped = False
+    def __init__(self, status: tuple[bool, bool, bool]) -> None:
+        # Whether the node is ready, has failed, and is skipped
+        self.status = status
         self.reason: Reason | None = None
-        # When the node last had each reason, since its status last changed.
+        # When the node last had each reason.
         self.times: dict[Reason, float] = {}
-        # The causes that have lasted, since its status last changed.
+        # The causes that have lasted.
         self.lasted: set[Cause | None] = set()
-
-    def set_status(self, *, ready: bool, failed: bool, skipped: bool) -> None:
-        if (ready, failed, skipped) == (self.ready, self.failed, self.skipped):
-            return
-        self.ready = ready
-        self.failed = failed
-        self.skipped = skipped
-        self.reason = None
-        self.times.clear()
-        self.lasted.clear()
 
 
 class ChangeFilter:
@@ -48,7 +36,7 @@ class ChangeFilter:
 
     def __init__(self, tree: Tree) -> None:
         self._tree = tree
-        self._histories: defaultdict[Node, _NodeHistory] = defaultdict(_NodeHistory)
+        self._histories: dict[Node, _NodeHistory] = {}
         # The time at which each node's reported cause will count as lasting, the earliest first.
         self._lasting_at: dict[Node, float] = {}
 
@@ -78,10 +66,10 @@ class ChangeFilter:
         for node in upwards(reported(changed)):
             if node is self._tree.root or not node.plan.must_be_ready:
                 continue
-            history = self._histories[node]
-            history.set_status(
-                ready=node.ready, failed=self._tree.has_failed(node), skipped=node.skipped
-            )
+            status = node.ready, self._tree.has_failed(node), node.skipped
+            history = self._histories.get(node)
+            if history is None or history.status != status:
+                history = self._histories[node] = _NodeHistory(status)
             reason = self._reason(node)
             last_time = history.times.get(reason, -math.inf)
             history.times[reason] = now
