@@ -439,15 +439,19 @@ class Tree:
 
     def state(self, node: Node) -> State:
         """Return the state of a leaf or a group."""
-        if isinstance(node, Branch):
-            return self._group_state(node)
-        return State(
+        state = State(
             node.plan.name,
             node.plan.text,
             ready=node.ready,
             optional=node.plan.optional,
             failed=self.has_failed(node),
             skipped=node.skipped,
+            skip_after=self._skip_after(node),
+            skip_reason=_skip_reason(node),
+        )
+        if isinstance(node, Branch):
+            return self._with_members(state, node)
+        return state.replace(
             verdict=node.shown(),
             waited=node.checked - self._begun,
             attempts=node.attempts,
@@ -455,41 +459,28 @@ class Tree:
             host=node.plan.host,
             ip=node.pacing.last_attempt.ip,
             found_in=node.plan.target.found_in,
-            skip_after=self._skip_after(node),
-            skip_reason=_skip_reason(node),
         )
 
-    def _group_state(self, branch: Branch) -> State:
+    def _with_members(self, state: State, branch: Branch) -> State:
         members = tuple(self.state(member) for member in branch.members)
         retries = [member.retry_in for member in members if member.retry_in is not None]
-        state = State(
-            branch.plan.name,
-            branch.plan.text,
-            ready=branch.ready,
-            optional=branch.plan.optional,
-            failed=self.has_failed(branch),
-            skipped=branch.skipped,
-            verdict=group_verdict(branch.group, branch.ready, members),
-            waited=max(member.waited for member in members),
-            attempts=sum(member.attempts for member in members),
-            retry_in=min(retries, default=None),
-            members=members,
-            kind=branch.group.kind,
-            skip_after=self._skip_after(branch),
-            skip_reason=_skip_reason(branch),
-        )
         if not branch.products:
-            return state
+            return state.replace(
+                verdict=group_verdict(branch.group, branch.ready, members),
+                waited=max(member.waited for member in members),
+                attempts=sum(member.attempts for member in members),
+                retry_in=min(retries, default=None),
+                members=members,
+                kind=branch.group.kind,
+            )
         server = products.combined(branch.products, members)
         return state.replace(
             verdict=server.verdict,
             waited=server.waited,
             attempts=server.attempts,
             retry_in=server.retry_in,
-            members=(),
             host=server.host,
             ip=server.ip,
-            kind=None,
             found_in=server.found_in,
             products=branch.products,
         )
