@@ -215,7 +215,9 @@ class Gate:
     def _note(self, leaf: Leaf, verdict: Verdict) -> None:
         """Record a verdict, plan the next attempt, and report what changed."""
         verdict = self._with_finality(leaf, verdict)
-        self._write_notes(leaf, verdict)
+        failed_first = leaf.verdict is None and not verdict.ready
+        if failed_first and self._advise and (note := self._advise(leaf.plan.target)):
+            self._log_note(leaf.plan.name, note)
         if self._is_lost(leaf, verdict):
             seen = f"was ready, then lost: {verdict.seen}"
             self._tree.note(leaf, verdict.replace(cause=Cause.LOST, seen=seen))
@@ -226,7 +228,8 @@ class Gate:
             longest = FOREVER
         else:
             longest = self._deadlines.longest_pause(leaf)
-        self._prober.retry(leaf, verdict, longest=longest, interval=self._interval(leaf))
+        interval = leaf.plan.interval or self.settings.interval
+        self._prober.retry(leaf, verdict, longest=longest, interval=interval)
         if verdict.cause in PASSWORD_CAUSES:
             self._rejected_since.setdefault(leaf, leaf.checked)
         else:
@@ -255,10 +258,6 @@ class Gate:
             return False
         return all(node.blocks and node.deadline is None for node in upwards(leaf))
 
-    def _interval(self, leaf: Leaf) -> float | None:
-        """Return the pause that the user has chosen for a leaf, or None for the schedule."""
-        return leaf.plan.interval or self.settings.interval
-
     def _with_finality(self, leaf: Leaf, verdict: Verdict) -> Verdict:
         """Apply the options that decide whether a failure is final."""
         if verdict.cause == Cause.AUTH_REFUSED and leaf.plan.refusal_is_final:
@@ -266,14 +265,6 @@ class Gate:
         if self.settings.keep_waiting and verdict.final and not verdict.ready:
             verdict = verdict.replace(final=False)
         return verdict
-
-    def _write_notes(self, leaf: Leaf, verdict: Verdict) -> None:
-        """Give advice about a verdict that the tree has not recorded yet."""
-        failed_first = leaf.verdict is None and not verdict.ready
-        if failed_first and self._advise is not None:
-            note = self._advise(leaf.plan.target)
-            if note:
-                self._log_note(leaf.plan.name, note)
 
     def _is_lost(self, leaf: Leaf, verdict: Verdict) -> bool:
         """Return True if a ready target fails the last check, but may come back."""

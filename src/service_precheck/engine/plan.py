@@ -71,7 +71,8 @@ class LeafPlan(NodePlan):
         self.interval: Final = target[INTERVAL]
         self.attempt_timeout: Final = target.attempt_seconds
         # The timeout does not include the time in `settle`.
-        self.longest_attempt: Final = self.attempt_timeout + _settle_seconds(target)
+        settle = target[SETTLE] if target.has(SETTLE) else None
+        self.longest_attempt: Final = self.attempt_timeout + (settle or 0.0)
         # Under `not`, a target that refuses the login may still go.
         self.refusal_is_final: Final = self.must_be_ready and target.fails_at_refusal
         self.never_locks: Final = target[NEVER_LOCKS]
@@ -91,9 +92,3 @@ def _credential_files(target: Target) -> tuple[str, ...]:
         elif name.endswith("-file") or name in (CERT.name, key.name, SSLCERT.name, SSLKEY.name):
             paths.append(value)
     return tuple(paths)
-
-
-def _settle_seconds(target: Target) -> float:
-    if not target.scheme.has(SETTLE):
-        return 0.0
-    return target[SETTLE] or 0.0
