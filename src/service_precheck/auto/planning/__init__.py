@@ -4,8 +4,7 @@
 |---|---|
 | `expand` | replaces `auto` with the servers in this process's settings |
 | `files` | reads the files that `#file=` names |
-| `found_targets` | chooses the servers, and builds their targets |
-| `found_plans` | adds what only `auto` assumes to their plans |
+| `found_targets` | chooses the servers, builds their targets, and adds what only `auto` assumes |
 | `for_variable` | chooses the server of a whole `env(NAME)` |
 | `passwords` | decides whether a server gets the password |
 | `login_targets` | builds the targets and their steps for that decision |
