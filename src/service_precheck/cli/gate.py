@@ -32,11 +32,12 @@ from service_precheck.system import cleanup
 from service_precheck.system.environment import command_name, detect_runtime
 from service_precheck.targets import schemes
 from service_precheck.targets.advice.foreign_syntax import foreign_start
-from service_precheck.targets.groups import Group
+from service_precheck.targets.common_options import TIMEOUT
+from service_precheck.targets.groups import Group, Node
 from service_precheck.targets.lines import TARGETS_VARIABLE
 from service_precheck.targets.target import Target
 
-from . import ci_timeout, ready_file
+from . import ready_file
 from .annotations import reason_to_open, unparsed_targets
 from .handover import candidates, execute
 from .printing import wrapped_for_terminal
@@ -45,6 +46,9 @@ from .sources import Request, read_request
 from .syntax import Syntax
 
 VARIABLES = (TARGETS_VARIABLE, *map(variable, GATE_OPTIONS))
+# In CI, nobody watches, and a runner may wait for six hours. The GitHub Action has this default.
+CI_TIMEOUT_SECONDS = 300.0
+
 DESCRIPTION = """\
 Wait until every TARGET is ready, and report which ones are not, and why.
 Then exit with 0, or run COMMAND. Without a TARGET, wait for auto.
@@ -125,7 +129,7 @@ def run(
     if not parsed.errors and (reason := reason_to_open(parsed.options["annotations"])):
         return _open_unchecked(reason, parsed.options)
     # Only the real variable counts. People put it into `.env` to keep a tool from asking questions.
-    is_in_ci = ci_timeout.is_in_ci(environment)
+    is_in_ci = runs_in_ci(environment)
     try:
         if paths := parsed.options[ENV_FILE.name]:
             from . import env_files  # noqa: PLC0415 it loads a library
@@ -203,8 +207,11 @@ def _owns_termination_log(request: Request) -> bool:
     options = request.options
     if request.command or options["ready-file"]:
         return False
-    is_whole_container = bool(options["annotations"]) or os.getpid() == 1
-    return is_whole_container or options["termination-log"] != TERMINATION_LOG
+    return _is_whole_container(options) or options["termination-log"] != TERMINATION_LOG
+
+
+def _is_whole_container(options: Mapping[str, Any]) -> bool:
+    return bool(options["annotations"]) or os.getpid() == 1
 
 
 def wait(
@@ -222,12 +229,14 @@ def wait(
     """
     folder = options["annotations"]
     is_in_pod = bool(folder) or detect_runtime() is Runtime.POD
-    is_init_container = bool(folder) or (is_in_pod and os.getpid() == 1)
-    has_ci_timeout = is_in_ci and ci_timeout.applies(root, options)
+    is_init_container = is_in_pod and _is_whole_container(options)
+    has_timeout = options["timeout"] is not None or _has_timeout(root)
+    # A whole container may run in production, because many images keep `CI` from their build.
+    has_ci_timeout = is_in_ci and not (has_timeout or _is_whole_container(options))
     outcome = Gate(
         root,
         GateSettings(
-            ci_timeout.SECONDS if has_ci_timeout else options["timeout"],
+            CI_TIMEOUT_SECONDS if has_ci_timeout else options["timeout"],
             options["interval"],
             options["keep-waiting"],
             is_restarted=is_restarted(folder, os.environ),
@@ -246,8 +255,20 @@ def wait(
         reason_to_open=(lambda: reason_to_open(folder)) if folder else None,
     ).run()
     if has_ci_timeout and outcome.status is ExitStatus.TIMED_OUT:
-        _write_note(ci_timeout.NOTE)
+        _write_note(
+            "the timeout is 5m because the variable CI is true; to change it, write --timeout"
+        )
     return outcome
+
+
+def runs_in_ci(environment: Mapping[str, str]) -> bool:
+    """Return True if the variable `CI` has one of the values that CI systems set."""
+    return environment.get("CI", "").lower() in ("true", "1")
+
+
+def _has_timeout(node: Node) -> bool:
+    members = node.members if isinstance(node, Group) else ()
+    return bool(node[TIMEOUT]) or any(map(_has_timeout, members))
 
 
 def report_errors(error: UsageError, options: Mapping[str, Any]) -> ExitStatus:

@@ -10,7 +10,7 @@ from django.core.management.base import BaseCommand, CommandError
 from django.db import DEFAULT_DB_ALIAS, connections
 
 from service_precheck.arguments import GATE_OPTIONS, read_gate_arguments
-from service_precheck.cli import ci_timeout, gate
+from service_precheck.cli import gate
 from service_precheck.core.errors import UsageError
 from service_precheck.engine.state import ExitStatus
 from service_precheck.integrations.django.databases import check_migrations
@@ -75,4 +75,4 @@ def _wait(options: Mapping[str, Any]) -> ExitStatus:
         return gate.report_errors(error, parsed.options)
     for note in project.notes:
         output.write(output.STDERR, f"precheck: note: {note}\n")
-    return gate.wait(root, parsed.options, is_in_ci=ci_timeout.is_in_ci(os.environ)).status
+    return gate.wait(root, parsed.options, is_in_ci=gate.runs_in_ci(os.environ)).status
