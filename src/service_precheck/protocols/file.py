@@ -28,7 +28,7 @@ from service_precheck.system.files import (
 )
 from service_precheck.targets.option import Option
 from service_precheck.targets.options import json_rules
-from service_precheck.targets.options.json_option import JSON_RULE
+from service_precheck.targets.options.json_rules import JSON_RULE
 from service_precheck.targets.options.readiness import ABSENT
 from service_precheck.targets.target import Form, Scheme, Target
 from service_precheck.targets.values import DURATION, FLAG, SIZE, TEXT

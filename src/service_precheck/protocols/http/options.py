@@ -12,7 +12,7 @@ from service_precheck.net.http1 import Location
 from service_precheck.system.files import MAX_SECRET_BYTES, read_bytes, read_secret
 from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials, security
-from service_precheck.targets.options.json_option import JSON_RULE
+from service_precheck.targets.options.json_rules import JSON_RULE
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.query import enclosed, query_secrets
 from service_precheck.targets.target import Target

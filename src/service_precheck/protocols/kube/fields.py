@@ -9,8 +9,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.kubernetes.objects import Json, part
 from service_precheck.kubernetes.rules import condition
 from service_precheck.kubernetes.status import MAX_REASON_LENGTH, contents, options_for
-from service_precheck.targets.options.json_option import JSON_RULE
-from service_precheck.targets.options.json_rules import JsonRule, shown
+from service_precheck.targets.options.json_rules import JSON_RULE, JsonRule, shown
 
 
 def read_condition(text: str) -> str:

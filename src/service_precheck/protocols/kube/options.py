@@ -12,7 +12,7 @@ from service_precheck.kubernetes.rules import has_rule
 from service_precheck.kubernetes.selector import check_selector
 from service_precheck.targets import values
 from service_precheck.targets.option import Option
-from service_precheck.targets.options.json_option import JSON_RULE
+from service_precheck.targets.options.json_rules import JSON_RULE
 from service_precheck.targets.options.kube import ALL, ALL_NAMESPACES, SELECTOR
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.readiness import ABSENT, MIN

@@ -7,9 +7,10 @@ import math
 import operator
 import re
 
-from service_precheck.core.errors import invalid
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.formats import json
 from service_precheck.system import threads
+from service_precheck.targets.values import ValueKind
 
 _QUOTES = ("'", '"')
 # Longer signs come first, because the first one that matches counts.
@@ -119,6 +120,20 @@ class JsonRule:
             return "a value other than null and false"
         sign = {"=": "", "!=": "not "}.get(self.sign, f"{self.sign} ")
         return sign + " or ".join(text or "empty" for text in self.texts)
+
+
+def _json_rule(text: str) -> str:
+    try:
+        JsonRule(text)
+    except UsageError as error:
+        found = error.errors[0]
+        example = "use a value like status:UP, count:>0 or nodes[0].id"
+        raise invalid(found.problem, found.correction or example) from None
+    return text
+
+
+# A field of a JSON document, and perhaps the value that it must have.
+JSON_RULE = ValueKind("PATH:VALUE", _json_rule)
 
 
 def values(
