@@ -3,7 +3,7 @@
 Discovery starts only here: for a whole `env(NAME)` in `builder_for`, and for `auto` in `expanded`.
 
 Before `expanded`, nothing uses the network, and only `Reading.read_settings`, `with_files` and
-`with_local_advice` look at this machine's files.
+`Reading.group` with `is_local` look at this machine's files.
 """
 
 import os
@@ -93,9 +93,12 @@ class Reading:
         """Replace each target or group. `change` may raise UsageError."""
         self._step(list(self._nodes), lambda number: change(self._nodes[number]))
 
-    def group(self, advise: Callable[[InvalidInput], InvalidInput] = lambda error: error) -> Group:
-        """Return `all(...)` of the targets. Raises UsageError, with `advise` for each error."""
-        errors = list(islice(self._shown_errors(advise), MAX_ERRORS)) if self._errors else []
+    def group(self, *, is_local: bool = False) -> Group:
+        """Return `all(...)` of the targets. Raises UsageError.
+
+        With `is_local`, an error has better advice if its text is a path on this machine.
+        """
+        errors = list(islice(self._shown_errors(is_local), MAX_ERRORS)) if self._errors else []
         if len(self._texts) > MAX_TARGETS:
             message = f"there are more than {MAX_TARGETS} targets"
             errors.append(InvalidInput(message, "split them between several gates"))
@@ -121,17 +124,16 @@ class Reading:
             raise invalid("the target ends with a line break", advice, part="\n")
         return node
 
-    def _shown_errors(
-        self, advise: Callable[[InvalidInput], InvalidInput]
-    ) -> Iterator[InvalidInput]:
+    def _shown_errors(self, is_local: bool) -> Iterator[InvalidInput]:
         """Yield the errors in the order of their texts, without secrets."""
+        from service_precheck.targets.advice.local_files import with_local_path  # noqa: PLC0415
         from service_precheck.targets.quoting import for_display  # noqa: PLC0415 rarely needed
 
         for number in sorted(self._errors):
             text, place = self._texts[number]
             shown = text if len(text) <= MAX_TARGET_LENGTH else ""
             for error in self._errors[number].errors:
-                yield for_display(advise(error), shown, place)
+                yield for_display(with_local_path(error) if is_local else error, shown, place)
 
 
 def parse(text: str, environment: Mapping[str, str] | None = None) -> Node:
@@ -157,14 +159,7 @@ def parse_all(
     reading.read_settings(builder)
     reading.build(builder)
     reading.apply(with_files)
-    return reading.group(with_local_advice)
-
-
-def with_local_advice(error: InvalidInput) -> InvalidInput:
-    """Return an error with better advice, if its text is a path on this machine."""
-    from service_precheck.targets.advice.local_files import with_local_path  # noqa: PLC0415
-
-    return with_local_path(error)
+    return reading.group(is_local=True)
 
 
 def names_files(text: str) -> bool:

@@ -15,7 +15,7 @@ from service_precheck.arguments import (
     with_advice,
 )
 from service_precheck.core.errors import InvalidInput, UsageError
-from service_precheck.reading import Reading, builder_for, with_files, with_local_advice
+from service_precheck.reading import Reading, builder_for, with_files
 from service_precheck.system import extras
 from service_precheck.targets.advice.foreign_syntax import (
     foreign_exec,
@@ -83,7 +83,7 @@ def read_request(
             reading.check_as_annotation()
         if probed:
             reading.apply(with_files)
-        root = reading.group(with_local_advice) if reads_settings else reading.group()
+        root = reading.group(is_local=reads_settings)
     except UsageError as error:
         errors += error.errors
     may_be_empty = annotations or parsed.options.get(ALLOW_EMPTY.name)
