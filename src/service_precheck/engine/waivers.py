@@ -47,6 +47,6 @@ def waiver_for(
 
 
 def _may_be_primary(other: Target, replica: Target) -> bool:
-    names = {target.scheme.plain or target.scheme.name for target in (other, replica)}
+    names = {other.scheme.protocol, replica.scheme.protocol}
     is_known_replica = bool(other.found_in) and not other.expects_writes
     return (len(names) == 1 or names <= _DATABASES) and not is_known_replica

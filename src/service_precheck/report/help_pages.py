@@ -86,7 +86,7 @@ def _details(scheme: Scheme) -> dict[str, str]:
         "authentication": ", ".join(scheme.logins),
         "cost per attempt": scheme.cost,
         "specific causes": ", ".join(sorted(scheme.causes)),
-        "tested with": ", ".join(TESTED_SERVERS.get(scheme.plain or scheme.name, ())),
+        "tested with": ", ".join(TESTED_SERVERS.get(scheme.protocol, ())),
     }
 
 

@@ -129,6 +129,11 @@ class Scheme(NamedTuple):
         """True if a driver finds the server; see `port`."""
         return self.port == 0
 
+    @property
+    def protocol(self) -> str:
+        """The name of the scheme without TLS: `redis` for both `redis` and `rediss`."""
+        return self.plain or self.name
+
     def over_tls(
         self, name: str, example: str, options: tuple[AnyOption, ...], **changes: object
     ) -> Scheme:

@@ -141,11 +141,8 @@ def _steps(target: Target, connection: Connection, server: Server) -> Iterator[S
     is_mongodb_host = target.scheme.name == "mongodb" and confirmation is Step.CONFIRM_PROTOCOL
     if is_mongodb_host and target.path != "/" and not target.query:
         yield Step.LOG_IN_AT_ADMIN
-    if (
-        target.path == "/"
-        and target.scheme.databases
-        and _kind(target) not in _ALWAYS_HAVE_DATABASE
-    ):
+    may_lack_database = target.scheme.protocol not in _ALWAYS_HAVE_DATABASE
+    if target.path == "/" and target.scheme.databases and may_lack_database:
         yield Step.ACCEPT_LOGIN
 
 
@@ -165,11 +162,8 @@ def _confirmation(connection: Connection, server: Server) -> Step | None:
 
 def _may_verify_with_sslcert(target: Target, connection: Connection) -> bool:
     """Return True if the driver's string names a file that Prisma would use as its authority."""
-    if (
-        not target.has(SSLCERT)
-        or connection.demands.inherits_sslcert
-        or not connection.demands.sslcert
-    ):
+    demands = connection.demands
+    if not target.has(SSLCERT) or demands.inherits_sslcert or not demands.sslcert:
         return False
     is_settled = target.has(STARTTLS) or (wants_tls(target) and not target[INSECURE])
     return target.has_password() and not is_settled
@@ -178,9 +172,9 @@ def _may_verify_with_sslcert(target: Target, connection: Connection) -> bool:
 def _requirements(alternative: Alternative, server: Server, login: LogIn) -> Iterator[Must]:
     """Yield what protects the password at a server of this kind."""
     connection, written = alternative
-    if _kind(written) == "redis":
+    if written.scheme.protocol == "redis":
         yield Must.ANSWER_FIRST
-    if _kind(written) != "postgresql":
+    if written.scheme.protocol != "postgresql":
         return
     has_mode = connection.demands.tls is not Tls.UNSPECIFIED or server.has_separate_mode
     if not (has_mode or written.has(TLS) or written.has(INSECURE)):
@@ -188,10 +182,6 @@ def _requirements(alternative: Alternative, server: Server, login: LogIn) -> Ite
         yield Must.PROVE_IDENTITY
     if not login.allows_clear_text:
         yield Must.ACCEPT_HASH
-
-
-def _kind(target: Target) -> str:
-    return target.scheme.plain or target.scheme.name
 
 
 def _with_plan(target: Target, plan: Plan) -> Target:

@@ -75,7 +75,7 @@ def without_credentials(server: Server, values: Mapping[str, str], files: FileSe
     reason = f"there is no password for {setting}"
     if connection.sources.empty_password:
         reason = f"{shown(connection.sources.empty_password)} is empty"
-    rules = LOGIN_RULES.get(scheme.plain or scheme.name)
+    rules = LOGIN_RULES.get(scheme.protocol)
     lacks_user = not connection.user and (rules is None or rules.needs_user)
     target = f"env({setting}){_WHOLE_LOGIN if lacks_user else _REMEDIES[Remedy.PASSWORD]}"
     advice = f"to log in, write {target if can_be_named(server.setting) else _whole(server)}"

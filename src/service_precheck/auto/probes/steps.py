@@ -83,7 +83,7 @@ def _after_failure(
 ) -> Verdict | None:
     """Return the verdict that replaces a failure, or None."""
     # RabbitMQ's database is a vhost.
-    is_broker = target.scheme.name in ("amqp", "amqps")
+    is_broker = target.scheme.protocol == "amqp"
     no_database = Cause.MISSING_OBJECT if is_broker else Cause.NO_SUCH_DATABASE
     match step:
         case Step.LOG_IN_AT_ADMIN if failure.cause is Cause.AUTH_REFUSED:
