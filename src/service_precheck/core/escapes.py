@@ -6,7 +6,6 @@ byte, as in `\xc2`, `\302` or `%c2`, counts as Latin-1, which `redaction` also l
 
 import re
 from collections.abc import Iterator
-from contextlib import suppress
 
 _IN_JSON = dict(zip("\"'\\/bfnrt", "\"'\\/\b\f\n\r\t", strict=True))
 _HEX = "[0-9a-fA-F]"
@@ -63,21 +62,9 @@ def _read_backslash(found: re.Match[str]) -> tuple[int, str]:
 
 def _read_percent(found: re.Match[str]) -> tuple[int, str]:
     raw = bytes.fromhex(found[0].replace("%", ""))
-    count = _utf8_length(raw[0])
-    with suppress(UnicodeDecodeError):
-        return 3 * count, raw[:count].decode()
-    return 3, chr(raw[0])
-
-
-def _utf8_length(first_byte: int) -> int:
-    """Return the number of bytes in a character (RFC 3629 section 3)."""
-    if first_byte >= 0xF0:
-        return 4
-    if first_byte >= 0xE0:
-        return 3
-    if first_byte >= 0xC0:
-        return 2
-    return 1
+    first = raw.decode(errors="surrogateescape")[0]
+    count = len(first.encode(errors="surrogateescape"))
+    return 3 * count, first if count > 1 else chr(raw[0])
 
 
 def _read_reference(found: re.Match[str]) -> tuple[int, str]:
