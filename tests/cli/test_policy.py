@@ -11,8 +11,8 @@ from harness.command_line import understand
 from harness.guides import ROOT
 from harness.process import Gate, run
 from service_precheck.arguments import RESTART_FILE
-from service_precheck.cli.annotations import reason_to_open
 from service_precheck.cli.restarts import is_restarted
+from service_precheck.cli.sources import reason_to_open
 from service_precheck.core.errors import UsageError
 from tools.deploy import generated
 

@@ -19,8 +19,7 @@ from service_precheck.arguments import (
 from service_precheck.auto.planning.found_targets import discover
 from service_precheck.catalogue.lookup import BACKING_SERVICES
 from service_precheck.cli import graph, lint
-from service_precheck.cli.annotations import TARGETS_FILE, unparsed_targets
-from service_precheck.cli.sources import read_request
+from service_precheck.cli.sources import TARGETS_FILE, read_request, unparsed_targets
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.file_settings import NO_FILES
 from service_precheck.discovery.files import with_file

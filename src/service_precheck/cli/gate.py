@@ -38,11 +38,10 @@ from service_precheck.targets.lines import TARGETS_VARIABLE
 from service_precheck.targets.target import Target
 
 from . import ready_file
-from .annotations import reason_to_open, unparsed_targets
 from .handover import candidates, execute
 from .printing import wrapped_for_terminal
 from .restarts import is_restarted
-from .sources import Request, read_request
+from .sources import Request, read_request, reason_to_open, unparsed_targets
 from .syntax import Syntax
 
 VARIABLES = (TARGETS_VARIABLE, *map(variable, GATE_OPTIONS))

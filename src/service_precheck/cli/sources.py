@@ -1,4 +1,9 @@
-"""Collect targets from the arguments, from files, and from the environment."""
+"""Collect targets from the arguments, from files, from the environment, and from annotations.
+
+`--annotations` names a downward API volume. The kubelet updates its files when an annotation
+changes, and writes an empty one for a missing annotation. See
+https://kubernetes.io/docs/concepts/workloads/pods/downward-api/.
+"""
 
 import os
 from collections.abc import Mapping, Sequence
@@ -12,6 +17,7 @@ from service_precheck.arguments import (
     Arguments,
     before_command,
     implies_auto,
+    opening_reason,
     with_advice,
 )
 from service_precheck.core.errors import InvalidInput, UsageError
@@ -26,10 +32,13 @@ from service_precheck.targets.building.variables import Variables
 from service_precheck.targets.groups import AUTO, Group
 from service_precheck.targets.input_files import read_input, source_name
 from service_precheck.targets.lines import TARGETS_VARIABLE, annotation_lines, lines
-
-from .annotations import TARGETS_FILE
+from service_precheck.targets.masking import mask
 
 MAX_FILE_BYTES = 4 * 1024 * 1024
+TARGETS_FILE = "wait-for"
+REASON_FILE = "open"
+# Kubernetes allows 256 KiB for all annotations of an object.
+MAX_ANNOTATION_LENGTH = 256 * 1024
 
 
 class Request(NamedTuple):
@@ -137,4 +146,22 @@ def _read_file(path: str, option: str, timeout: float | None, errors: list[Inval
         return read_input(path, option, MAX_FILE_BYTES, timeout)
     except UsageError as error:
         errors += error.errors
+        return ""
+
+
+def reason_to_open(folder: str | None) -> str:
+    """Return why somebody has opened the gate by hand, or "" if nobody has."""
+    return opening_reason(_annotation(folder, REASON_FILE)) if folder else ""
+
+
+def unparsed_targets(folder: str) -> list[str]:
+    """Return the annotation's targets without their secrets. They may be invalid."""
+    return [mask(text) for text, _ in lines(_annotation(folder, TARGETS_FILE), TARGETS_FILE)]
+
+
+def _annotation(folder: str, name: str) -> str:
+    try:
+        with open(os.path.join(folder, name), encoding="utf-8", errors="replace") as file:
+            return file.read(MAX_ANNOTATION_LENGTH)
+    except OSError:
         return ""
