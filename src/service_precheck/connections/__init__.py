@@ -11,7 +11,7 @@ Each string is read once, in three steps. `reader.read` takes them:
 | `connectors` | which schemes and parameters make a driver ignore the host |
 | `formats/` | where the credentials, the hosts and the parameters are, and how to decode them |
 | `services/` | what the parameters mean to the drivers of one service |
-| `connection` | the result |
+| `connection` | the two results: `Parts` and `Connection` |
 
 To support a driver's parameter, take it from the `Parameters` in the service's module, and store
 it in a field of `Connection`. The scheme's `follow` then turns this field into an option. If the

@@ -1,4 +1,4 @@
-"""The record that every reader returns: what a client connects to, and what it requires."""
+"""The records of the readers: the `Parts` of a string, and the `Connection` that these mean."""
 
 from enum import Enum, auto
 from typing import NamedTuple
@@ -8,6 +8,33 @@ from service_precheck.core.secrets import NO_PASSWORD, Password
 
 from .demands import Demands
 from .hosts import Host
+from .kinds import Kind
+
+
+class Parts(NamedTuple):
+    """The decoded pieces of a string, before anybody has interpreted its parameters.
+
+    hosts: each as it is written, with or without a port.
+    database: the path of a URL, without the slash before it.
+    segments: the parts of this path between its slashes. An encoded slash does not end one.
+    parameters: the names and values in their order. A name may be repeated.
+    mode: the word between the scheme and the hosts, as in `jdbc:mysql:replication://`.
+    problems: the errors that leave no doubt about the hosts.
+    """
+
+    kind: Kind
+    hosts: tuple[str, ...] = ()
+    user: str = ""
+    password: Password = NO_PASSWORD
+    database: str = ""
+    segments: tuple[str, ...] = ()
+    parameters: tuple[tuple[str, str], ...] = ()
+    mode: str = ""
+    problems: tuple[InvalidInput, ...] = ()
+    notes: tuple[str, ...] = ()
+
+    def __repr__(self) -> str:
+        return f"Parts({self.kind!r}, ...)"
 
 
 class Failover(Enum):

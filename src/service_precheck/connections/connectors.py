@@ -8,8 +8,8 @@ import re
 
 from service_precheck.core.errors import InvalidInput, UsageError
 
+from .connection import Parts
 from .demands import OFF
-from .formats.parts import Parts
 
 # A pattern for the start of a URL, and what its driver does instead of connecting to the host.
 _SCHEMES = {

@@ -7,9 +7,8 @@ from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.core.secret_names import is_secret, password_start
 
 from . import connectors
-from .connection import Connection, Unsupported
+from .connection import Connection, Parts, Unsupported
 from .formats import url
-from .formats.parts import Parts
 from .kinds import SEVERAL_URLS, Format, Kind, kind_of, precedes_url
 from .services import other
 from .text import Text

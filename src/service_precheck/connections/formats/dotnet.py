@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from service_precheck.connections.connection import Parts
 from service_precheck.connections.demands import OFF, cannot_honour, may_demand
 from service_precheck.connections.kinds import Format, Kind
 from service_precheck.connections.text import Text
@@ -25,7 +26,6 @@ from .dotnet_keywords import (
     Keywords,
     plain,
 )
-from .parts import Parts
 
 # `NAME=VALUE;`. Inside quotes, a doubled quote means one quote. A doubled = belongs to the name.
 _SETTING = re.compile(

@@ -6,6 +6,7 @@ See "DSN (Data Source Name)" in the README of go-sql-driver/mysql.
 import re
 from collections.abc import Callable
 
+from service_precheck.connections.connection import Parts
 from service_precheck.connections.kinds import Kind
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import invalid
@@ -13,7 +14,6 @@ from service_precheck.core.secrets import Password
 from service_precheck.core.text import percent_decoded
 
 from . import url
-from .parts import Parts
 
 _DSN = re.compile(
     r"(?:(?P<userinfo>.*)@)?(?P<network>tcp|unix)\((?P<place>[^()]*+)\)(?P<rest>[/?].*|)"

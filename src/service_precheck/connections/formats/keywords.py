@@ -5,11 +5,10 @@ See "Keyword/Value Connection Strings" in libpq's documentation, and "PDO Driver
 
 import re
 
+from service_precheck.connections.connection import Parts
 from service_precheck.connections.kinds import Format, Kind
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import invalid
-
-from .parts import Parts
 
 # Go's drivers also accept names like `app.tenant`.
 _NAME = re.compile(r" *+(?P<name>[^\W\d][\w.-]*+) *+=")

@@ -5,6 +5,7 @@ See "Data Sources and URLs" in Oracle's JDBC Developer's Guide.
 
 import re
 
+from service_precheck.connections.connection import Parts
 from service_precheck.connections.kinds import Kind
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import invalid
@@ -12,7 +13,6 @@ from service_precheck.core.secrets import Password
 from service_precheck.core.text import percent_decoded
 
 from . import url
-from .parts import Parts
 
 # The login is optional, and the password may be in quotes.
 _URL = re.compile(

@@ -5,6 +5,7 @@ See "Building the connection URL" for Microsoft's JDBC driver.
 
 import re
 
+from service_precheck.connections.connection import Parts
 from service_precheck.connections.kinds import Kind
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
@@ -13,7 +14,6 @@ from service_precheck.core.secrets import Password
 from service_precheck.core.text import percent_decoded
 
 from . import credentials, url
-from .parts import Parts
 
 _ADDRESS = re.compile(
     r"(?P<servername>\[[\w:]+\]|[\w.\\%-]*)(?::(?P<port>\d+))?(?:/(?P<path>\w*))?"

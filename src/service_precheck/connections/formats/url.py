@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable
 from typing import NamedTuple
 
+from service_precheck.connections.connection import Parts
 from service_precheck.connections.kinds import Format, Kind
 from service_precheck.connections.text import Text
 from service_precheck.core.errors import InvalidInput, invalid
@@ -13,7 +14,6 @@ from service_precheck.core.text import percent_decoded
 from service_precheck.net.addresses import is_address
 
 from . import credentials
-from .parts import Parts
 
 
 class Url(NamedTuple):

@@ -10,9 +10,8 @@ is the vhost. Symfony and pika take only its first part, and Symfony also has `?
 from collections.abc import Mapping
 from urllib.parse import urlencode
 
-from service_precheck.connections.connection import Connection, Failover
+from service_precheck.connections.connection import Connection, Failover, Parts
 from service_precheck.connections.demands import Demands, Tls
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import LOCALHOST, read_host
 from service_precheck.connections.parameters import Parameters
 from service_precheck.core.secrets import NO_PASSWORD, Password

@@ -8,10 +8,9 @@ import re
 from collections.abc import Mapping
 
 from service_precheck.catalogue.lookup import default_port
-from service_precheck.connections.connection import Connection, Failover, Unsupported
+from service_precheck.connections.connection import Connection, Failover, Parts, Unsupported
 from service_precheck.connections.demands import OFF, Demands, Tls, cannot_honour
 from service_precheck.connections.formats.dotnet_keywords import plain
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import read_host
 from service_precheck.connections.parameters import Parameters
 from service_precheck.core.errors import invalid

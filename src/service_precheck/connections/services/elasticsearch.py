@@ -6,9 +6,8 @@ does not wait for it.
 
 from collections.abc import Mapping
 
-from service_precheck.connections.connection import Connection, Failover
+from service_precheck.connections.connection import Connection, Failover, Parts
 from service_precheck.connections.demands import Demands, Tls
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import read_host
 from service_precheck.connections.parameters import Parameters
 

@@ -8,9 +8,8 @@ import re
 from collections.abc import Mapping
 from urllib.parse import quote, urlencode
 
-from service_precheck.connections.connection import Connection, Remedy
+from service_precheck.connections.connection import Connection, Parts, Remedy
 from service_precheck.connections.demands import Demands, Tls
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import LOCALHOST, read_host
 from service_precheck.connections.parameters import Parameters
 from service_precheck.core.text import percent_decoded

@@ -6,9 +6,8 @@ See "Setting the connection properties" for Microsoft's JDBC driver.
 from collections.abc import Mapping
 
 from service_precheck.catalogue.lookup import default_port
-from service_precheck.connections.connection import Connection, Remedy
+from service_precheck.connections.connection import Connection, Parts, Remedy
 from service_precheck.connections.demands import OFF, ON, Demands, Tls
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import NO_HOST, Host, read_host
 from service_precheck.connections.parameters import Parameters
 from service_precheck.core.errors import UsageError, invalid

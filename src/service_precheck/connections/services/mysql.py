@@ -6,9 +6,8 @@ MariaDB's, and "Parameters" in the README of go-sql-driver/mysql.
 
 from collections.abc import Mapping
 
-from service_precheck.connections.connection import Connection, Failover
+from service_precheck.connections.connection import Connection, Failover, Parts
 from service_precheck.connections.demands import may_demand
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import Host, read_host
 from service_precheck.connections.kinds import Format, Kind
 from service_precheck.connections.parameters import Parameters

@@ -2,8 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from service_precheck.connections.connection import Connection, Unsupported
-from service_precheck.connections.formats.parts import Parts
+from service_precheck.connections.connection import Connection, Parts, Unsupported
 from service_precheck.connections.hosts import NO_HOST, read_host
 from service_precheck.connections.parameters import Parameters
 from service_precheck.core.errors import InvalidInput, UsageError

@@ -8,9 +8,8 @@ from collections.abc import Mapping
 from urllib.parse import urlencode
 
 from service_precheck.catalogue.lookup import default_port
-from service_precheck.connections.connection import Connection
+from service_precheck.connections.connection import Connection, Parts
 from service_precheck.connections.demands import ON
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import Host, read_host
 from service_precheck.connections.parameters import Parameters
 

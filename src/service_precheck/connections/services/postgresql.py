@@ -6,8 +6,7 @@ other drivers follow one of the two, except where this module says so.
 
 from collections.abc import Mapping
 
-from service_precheck.connections.connection import Connection, Failover, Remedy
-from service_precheck.connections.formats.parts import Parts
+from service_precheck.connections.connection import Connection, Failover, Parts, Remedy
 from service_precheck.connections.hosts import Host, read_host
 from service_precheck.connections.kinds import Format
 from service_precheck.connections.parameters import Parameters

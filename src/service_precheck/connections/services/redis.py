@@ -8,9 +8,8 @@ import re
 from collections.abc import Mapping
 
 from service_precheck.catalogue.lookup import default_port
-from service_precheck.connections.connection import Connection, Failover
+from service_precheck.connections.connection import Connection, Failover, Parts
 from service_precheck.connections.demands import OFF, TLS_SCHEMES, Demands, Tls, may_demand
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import LOCALHOST, read_host
 from service_precheck.connections.parameters import Parameters
 from service_precheck.core.secrets import Password

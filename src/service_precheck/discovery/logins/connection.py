@@ -24,9 +24,15 @@ from urllib.parse import urlencode
 from service_precheck.catalogue.lookup import default_port, scheme_over_tls, service_named
 from service_precheck.catalogue.rows import Category
 from service_precheck.connections import reader
-from service_precheck.connections.connection import Connection, Remedy, Sources, Unsupported, doubt
+from service_precheck.connections.connection import (
+    Connection,
+    Parts,
+    Remedy,
+    Sources,
+    Unsupported,
+    doubt,
+)
 from service_precheck.connections.demands import Demands, Tls
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import Host, read_host
 from service_precheck.connections.kinds import Format, Kind, kind_of
 from service_precheck.connections.text import Text

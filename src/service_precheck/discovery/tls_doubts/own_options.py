@@ -10,7 +10,7 @@ import re
 from contextlib import suppress
 
 from service_precheck.connections import reader
-from service_precheck.connections.connection import Connection, Remedy, Unknown, doubt
+from service_precheck.connections.connection import Connection, Parts, Remedy, Unknown, doubt
 from service_precheck.connections.demands import (
     TLS_SCHEMES,
     Demands,
@@ -18,7 +18,6 @@ from service_precheck.connections.demands import (
     is_about_security,
     needed_tls,
 )
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.kinds import Format, Kind
 from service_precheck.core.errors import UsageError
 from service_precheck.discovery.logins.connection import Server

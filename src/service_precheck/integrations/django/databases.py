@@ -15,9 +15,8 @@ from django.db import Error, connections
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.migrations.loader import MigrationLoader
 
-from service_precheck.connections.connection import Connection
+from service_precheck.connections.connection import Connection, Parts
 from service_precheck.connections.demands import may_demand
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.kinds import Format, Kind
 from service_precheck.connections.reader import interpret
 from service_precheck.connections.services import libpq

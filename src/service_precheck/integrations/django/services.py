@@ -12,11 +12,10 @@ from django.conf import settings
 from django.utils.module_loading import import_string
 
 from service_precheck.catalogue.lookup import default_port
-from service_precheck.connections.connection import Connection, Failover
+from service_precheck.connections.connection import Connection, Failover, Parts
 from service_precheck.connections.demands import Demands, Tls, may_demand
 from service_precheck.connections.formats import url
 from service_precheck.connections.formats.credentials import UNENCODED
-from service_precheck.connections.formats.parts import Parts
 from service_precheck.connections.hosts import LOCALHOST, Host, read_host
 from service_precheck.connections.kinds import Format, kind_of
 from service_precheck.connections.text import Text
