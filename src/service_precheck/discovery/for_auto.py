@@ -44,11 +44,7 @@ def logins_for(
     if _borrows_password(best.connections[0]) and (neighbours or _has_others(index.servers, guess)):
         doubts += (doubt("PGPASSWORD could belong to another server", Remedy.SETTING),)
     if doubts:
-        doubtful = [
-            connection._replace(unsupported=connection.unsupported + doubts)
-            for connection in best.connections
-        ]
-        return [(guess, best._replace(connections=doubtful))]
+        return [(guess, best.with_doubts(*doubts))]
     chosen = [best]
     for server in filter(_is_complete, others):
         if not any(_adds_nothing(server, other, guess) for other in chosen):

@@ -68,6 +68,11 @@ class Server(NamedTuple):
     has_separate_mode: bool = False
     tls_doubt: str = ""
 
+    def with_doubts(self, *doubts: Unsupported) -> Server:
+        """Return the server with further reasons to send no password over any connection."""
+        found = [own._replace(unsupported=own.unsupported + doubts) for own in self.connections]
+        return self._replace(connections=found)
+
 
 def has_login(connection: Connection) -> bool:
     """Return True if the settings show how to log in, or which primary the sentinels watch."""

@@ -74,12 +74,7 @@ def _with_other_hosts(index: ConnectionIndex, key: Key, server: Server) -> Serve
         hosts = () if is_outranked else variant.hosts_in(key.name)
         if any(first_label(host) not in own and not is_loopback(host) for host in hosts):
             problem = f"{variant.name} names another host, to which {shown(source)} could belong"
-            doubts = (doubt(problem, Remedy.PASSWORD),)
-            connections = [
-                found._replace(unsupported=found.unsupported + doubts)
-                for found in server.connections
-            ]
-            return server._replace(connections=connections)
+            return server.with_doubts(doubt(problem, Remedy.PASSWORD))
     return server
 
 
