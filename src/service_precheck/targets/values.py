@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable
 
 from service_precheck.core.errors import invalid
+from service_precheck.core.text import listed
 
 
 class ValueKind[T]:
@@ -138,8 +139,7 @@ def _positive_duration(text: str) -> float:
 
 def choice(*values: str, otherwise: str = "") -> ValueKind[str]:
     """Return the kind that allows only these words. `otherwise` is advice if none of them fits."""
-    *others, last = values
-    advice = f"use {', '.join(others)} or {last}" if others else f"use {last}"
+    advice = f"use {listed(values, 'or')}"
     if otherwise:
         advice += f"; {otherwise}"
 
