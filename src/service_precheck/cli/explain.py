@@ -33,9 +33,7 @@ SYNTAX = Syntax("explain", "[OPTIONS] [TARGET...]", DESCRIPTION, OPTIONS)
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Print what each target means."""
-    request = SYNTAX.read_targets(
-        arguments, environment, allows_skipping=True, shows_overrides=True
-    )
+    request = SYNTAX.read_targets(arguments, environment, explained=True)
     path = request.options["resolv-conf"]
     files = Files()
     if path:

@@ -88,30 +88,24 @@ class Syntax(NamedTuple):
         environment: Mapping[str, str],
         *,
         probed: bool = False,
-        allows_skipping: bool = False,
-        shows_overrides: bool = False,
+        explained: bool = False,
     ) -> Request:
         """Like `read`, for a subcommand that takes targets and variables as the gate does.
 
         The gate's other variables have no effect. If the targets will be `probed`, the variables
-        for their passwords must be set. `allows_skipping` is for the `Builder`, and
-        `shows_overrides` is as in `env_files.load`.
+        for their passwords must be set. If they will be `explained`, the gate may skip them, and
+        notes show which values outrank others.
         """
         parsed = self._parse(arguments, environment)
         if paths := parsed.options.get(ENV_FILE.name):
             from . import env_files  # noqa: PLC0415 it loads a library
 
-            environment = env_files.load(paths, environment, shows_overrides=shows_overrides)
-            if shows_overrides:
+            environment = env_files.load(paths, environment, shows_overrides=explained)
+            if explained:
                 env_files.warn_about_outranked(paths)
             parsed = self._parse(arguments, environment)
         request = read_request(
-            self.program,
-            arguments,
-            parsed,
-            environment,
-            probed=probed,
-            allows_skipping=allows_skipping,
+            self.program, arguments, parsed, environment, probed=probed, allows_skipping=explained
         )
         self._print_notes(settings_used(request.root))
         self._print_notes(
