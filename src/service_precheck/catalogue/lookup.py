@@ -1,5 +1,7 @@
 """Find services in the catalogue."""
 
+import re
+
 from .rows import KnownService, Substitute
 from .services import SERVICES
 
@@ -44,4 +46,20 @@ def substitute_for(scheme: str) -> Substitute | None:
         for substitute in service.substitutes:
             if substitute.scheme == scheme:
                 return substitute
+    return None
+
+
+def same_protocol(scheme: str) -> tuple[str, str] | None:
+    """Return our scheme for the server of a URL like `cockroachdb://`, and any option for it.
+
+    Return None if we have no probe for that server.
+    """
+    words = re.split("[-+_:]", scheme)
+    if "cockroachdb" in words or "cockroach" in words:
+        return "postgresql", ""
+    for service in filter(None, map(service_named, words)):
+        if service.probe and service.category.is_backing_service:
+            has_tls = not {*tls_schemes(), "ssl", "tls"}.isdisjoint(words)
+            ours = scheme_over_tls(service.name) if has_tls else service.name
+            return ours, "#sentinel=NAME" if "sentinel" in words else ""
     return None

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from service_precheck.auto.advice import can_be_named
 from service_precheck.auto.plan import NoLogin, explained
-from service_precheck.catalogue.lookup import service_named
+from service_precheck.catalogue.lookup import same_protocol, service_named
 from service_precheck.catalogue.rows import KnownService
 from service_precheck.connections import dialects
 from service_precheck.connections.connection import Remedy, Unsupported
@@ -19,7 +19,6 @@ from service_precheck.discovery.settings.values import shown
 from service_precheck.discovery.settings.words import CATEGORIES, products_in, words_in
 from service_precheck.net.addresses import host_port
 from service_precheck.targets import schemes
-from service_precheck.targets.advice.foreign_schemes import same_protocol
 from service_precheck.targets.options.security import LOGIN, PASSWORD_ENV
 
 NOT_REQUESTED = NoLogin("auto has #login=false")

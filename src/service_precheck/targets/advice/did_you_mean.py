@@ -6,6 +6,7 @@ Nothing here decides whether a text is valid. Messages repeat only words that re
 import re
 from collections.abc import Iterable, Mapping
 
+from service_precheck.catalogue.lookup import same_protocol
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.connections import dialects
 from service_precheck.connections.kinds import (
@@ -233,7 +234,7 @@ def unknown_scheme(address: str) -> InvalidInput:
         "(this does not check TLS, credentials or a database), "
         f"or use one of {', '.join(names)}"
     )
-    if same := foreign_schemes.same_protocol(name):
+    if same := same_protocol(name):
         advice = "write {}://HOST:PORT{}".format(*same)
     return InvalidInput(message, f"{advice}. For a SQLAlchemy dialect, {extras.dialect_remedy()}")
 

@@ -2,12 +2,7 @@
 
 import re
 
-from service_precheck.catalogue.lookup import (
-    scheme_over_tls,
-    service_named,
-    substitute_for,
-    tls_schemes,
-)
+from service_precheck.catalogue.lookup import substitute_for
 from service_precheck.catalogue.rows import Substitute
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.core.errors import InvalidInput, suggestion
@@ -39,22 +34,6 @@ def our_scheme(name: str) -> str:
         if service.tls and name == f"{service.name}+ssl":
             return service.tls.name
     return ""
-
-
-def same_protocol(scheme: str) -> tuple[str, str] | None:
-    """Return our scheme for the server of a URL like `cockroachdb://`, and any option for it.
-
-    Return None if we have no probe for that server.
-    """
-    words = re.split("[-+_:]", scheme)
-    if "cockroachdb" in words or "cockroach" in words:
-        return "postgresql", ""
-    for service in filter(None, map(service_named, words)):
-        if service.probe and service.category.is_backing_service:
-            has_tls = not {*tls_schemes(), "ssl", "tls"}.isdisjoint(words)
-            ours = scheme_over_tls(service.name) if has_tls else service.name
-            return ours, "#sentinel=NAME" if "sentinel" in words else ""
-    return None
 
 
 def substituted(message: str, scheme: str, rest: str) -> InvalidInput | None:
