@@ -37,7 +37,6 @@ from service_precheck.targets.groups import Group, Node
 from service_precheck.targets.lines import TARGETS_VARIABLE
 from service_precheck.targets.target import Target
 
-from . import ready_file
 from .handover import candidates, execute
 from .printing import wrapped_for_terminal
 from .restarts import is_restarted
@@ -182,7 +181,9 @@ def _wait_and_open(request: Request, arguments: list[str], *, is_in_ci: bool) ->
     """Wait, and then stay, run the command or return. Raises UsageError."""
     path = request.options["ready-file"]
     if path:
-        ready_file.prepare(path)
+        from .ready_file import prepare  # noqa: PLC0415 few gates stay
+
+        prepare(path)
     outcome = wait(
         request.root,
         request.options,
@@ -192,7 +193,9 @@ def _wait_and_open(request: Request, arguments: list[str], *, is_in_ci: bool) ->
         has_command=bool(request.command),
     )
     if outcome.ready and path:
-        return ready_file.stay(path, outcome.states)
+        from .ready_file import stay  # noqa: PLC0415
+
+        return stay(path, outcome.states)
     if outcome.ready and request.command:
         return execute(request.command)
     return outcome.status

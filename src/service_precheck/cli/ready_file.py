@@ -12,6 +12,7 @@ import struct
 import sys
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.engine.state import ExitStatus, State
@@ -57,8 +58,6 @@ class _Server:
 
 def prepare(path: str) -> None:
     """Remove the file of an earlier run. Raises UsageError if the path is unusable."""
-    from pathlib import Path  # noqa: PLC0415 only --ready-file needs it
-
     file = Path(path)
     if not file.is_absolute():
         raise _error(path, "the path is not absolute")
