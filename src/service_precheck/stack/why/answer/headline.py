@@ -69,7 +69,7 @@ def _unknown(answer: Answer) -> str:
     topic = f"everything in {answer.namespace or 'the cluster'}"
     if answer.name:
         topic = answer.name
-    unread = first_few(list(map(str, answer.blind_spots)))
+    unread = first_few(answer.blind_spots)
     if not answer.namespace:
         unread = "some objects"
     return f"Cannot tell whether {topic} is up: kubectl cannot list {unread}."
@@ -156,7 +156,7 @@ def _ready_state(answer: Answer) -> str:
         return "is ready, but its clients cannot use it"
     targets = dict.fromkeys(step.target for step in own if step.target)
     if targets:
-        return f"is ready, but cannot reach {first_few(list(targets))}"
+        return f"is ready, but cannot reach {first_few(targets)}"
     return f"still runs, but {listed(_tools(answer))} cannot update it"
 
 

@@ -92,7 +92,7 @@ class Edit:
     def __str__(self) -> str:
         name_of = editable if self.in_template else str
         names = dict.fromkeys(map(name_of, self.sources or (self.resource,)))
-        return f"{self.action} in {first_few(list(names))}{self.rest}"
+        return f"{self.action} in {first_few(names)}{self.rest}"
 
 
 Advice = str | Edit

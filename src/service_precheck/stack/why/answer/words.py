@@ -1,5 +1,7 @@
 """Names, lists and durations in sentences."""
 
+from collections.abc import Iterable
+
 from service_precheck.core.text import listed
 from service_precheck.targets.options.kube import SELECTOR
 from service_precheck.targets.target import Target
@@ -21,8 +23,9 @@ def described(target: Target) -> str:
     return target.path
 
 
-def first_few(names: list[str]) -> str:
+def first_few(items: Iterable[object]) -> str:
     """Return a list of names in words. If it is long, only count the last ones."""
+    names = list(items)
     if len(names) > MAX_NAMES:
         names = [*names[: MAX_NAMES - 1], f"{len(names) - MAX_NAMES + 1} more"]
     return listed(names)

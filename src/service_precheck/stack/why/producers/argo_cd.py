@@ -61,7 +61,7 @@ def sync_failure(application: Application) -> tuple[str, tuple[str, ...]]:
     operation = application.status.operation_state
     failed = operation.failures
     messages = tuple(result.message for result in failed[:MAX_NAMES]) or (operation.message,)
-    return f"has failed to sync {first_few(list(map(str, failed)))}".strip(), messages
+    return f"has failed to sync {first_few(failed)}".strip(), messages
 
 
 def _to_workloads(
@@ -120,7 +120,7 @@ def steps(cluster: Cluster, application: Application, namespace: str) -> list[St
     blocked = blocked_steps(cluster, application)
     if blocked:
         return blocked
-    if later := [str(item) for item in application.held_back if item.namespace == namespace]:
+    if later := [item for item in application.held_back if item.namespace == namespace]:
         words = f"applies {first_few(later)} only after"
         if waits := _to_workloads(cluster, application, application.awaited, words):
             return waits
@@ -129,10 +129,10 @@ def steps(cluster: Cluster, application: Application, namespace: str) -> list[St
     return []
 
 
-def _absent(cluster: Cluster, application: Application, namespace: str) -> list[str]:
+def _absent(cluster: Cluster, application: Application, namespace: str) -> list[Reference]:
     # Since version 3, Argo CD does not store the health of each object by default.
     return [
-        str(member.reference)
+        member.reference
         for member in application.members
         if member.namespace == namespace
         and (member.health.status == "Missing" or is_gone(cluster, member.reference))

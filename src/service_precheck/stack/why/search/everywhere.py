@@ -117,5 +117,5 @@ def _notes(answers: Iterable[Answer]) -> list[str]:
 
 
 def _unknown(answer: Answer) -> str:
-    unread = first_few(list(map(str, answer.blind_spots)))
+    unread = first_few(answer.blind_spots)
     return f"Cannot tell whether {answer.namespace} is up: kubectl cannot list {unread}."

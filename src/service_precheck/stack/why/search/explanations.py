@@ -113,8 +113,7 @@ def _shared(cluster: Cluster, group: dict[Step, Diagnosis]) -> Diagnosis:
     # The pods of an operator are workloads of their own, but they share their sentence.
     others = {group[step]: step.subject.resource for step in steps if group[step] != first}
     if others and first.kind is not CauseKind.STARTING:
-        names = list(map(cluster.called, others.values()))
-        sentence += f", and the same goes for {first_few(names)}"
+        sentence += f", and the same goes for {first_few(map(cluster.called, others.values()))}"
     objects: dict[Reference, None] = {}
     for cause in group.values():
         objects |= dict.fromkeys(cause.objects)

@@ -7,7 +7,9 @@ address.
 """
 
 import math
+from collections.abc import Iterable
 
+from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.operators.applications import (
     FAILED_PHASES,
     Application,
@@ -124,9 +126,9 @@ def _in_parent(trace: Trace, parent: Application, application: Application) -> H
         return None
     if hold := _before_sync(trace, parent):
         return hold
-    changed = [item.reference for item in parent.members if item.status == "OutOfSync"]
-    if application.reference in (parent.unreached if _has_attempted(trace, parent) else changed):
-        return _unsynced(parent, [str(application)])
+    unsynced = parent.unreached if _has_attempted(trace, parent) else _out_of_sync(parent)
+    if application.reference in unsynced:
+        return _unsynced(parent, [application.reference])
     return None if application.is_observed else Hold(application, "has not read its new spec yet")
 
 
@@ -143,9 +145,9 @@ def _has_attempted(trace: Trace, application: Application) -> bool:
 
 def _follow_without_sync(trace: Trace, application: Application) -> None:
     operation, automation = application.status.operation_state, application.automation
-    different = [item for item in application.members if item.status == "OutOfSync"]
+    different = _out_of_sync(application)
     if automation.enabled and automation.prune and application.status.sync.status == "OutOfSync":
-        different += (item for item in application.status.resources if item.requires_pruning)
+        different += (i.reference for i in application.status.resources if i.requires_pruning)
     if not different:
         trace.add(application.products)
         trace.doubts.append("No object differs, so Argo CD has run no sync, and no hook.")
@@ -167,10 +169,14 @@ def _follow_without_sync(trace: Trace, application: Application) -> None:
             Hold(application, words, (operation.message,), advice, is_fallback=not different)
         )
     elif different:
-        trace.hold(_unsynced(application, [str(item.reference) for item in different]))
+        trace.hold(_unsynced(application, different))
 
 
-def _unsynced(application: Application, names: list[str]) -> Hold:
+def _out_of_sync(application: Application) -> list[Reference]:
+    return [item.reference for item in application.members if item.status == "OutOfSync"]
+
+
+def _unsynced(application: Application, names: Iterable[Reference]) -> Hold:
     words = f"has not synced {first_few(names)} yet"
     if application.automation.enabled:
         return Hold(application, words, (application.condition("SyncError").message,))
@@ -187,9 +193,7 @@ def _follow_sync(trace: Trace, application: Application) -> None:
     has_ended = operation.phase in ("Succeeded", *FAILED_PHASES)
     if has_ended and not left and not has_failed_hook:
         trace.add(application.products)
-        drifted = [
-            str(item.reference) for item in application.members if item.status == "OutOfSync"
-        ]
+        drifted = _out_of_sync(application)
         if drifted and application.status.reconciled_at > operation.finished_at:
             trace.doubts.append(f"Argo CD still reports {first_few(drifted)} as OutOfSync.")
         return
@@ -198,7 +202,7 @@ def _follow_sync(trace: Trace, application: Application) -> None:
     trace.add((result.reference for result in results if result.hook_type), Hook.BEFORE)
     if operation.phase == "Succeeded":
         # Somebody has synced only some objects.
-        trace.hold(_unsynced(application, list(map(str, left))))
+        trace.hold(_unsynced(application, left))
     elif operation.finished_at or has_ended:
         trace.hold(_failure(application, is_final=has_ended, is_in_hook=has_failed_hook))
     else:

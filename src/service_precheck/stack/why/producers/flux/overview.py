@@ -123,15 +123,12 @@ class Flux:
         if not later and all(self._depends_on(release, own) for release in unplaced):
             later = unplaced
         if later:
-            return f"then add it to the source of {own}; Flux applies {_names(later)} only later"
+            names = first_few(later)
+            return f"then add it to the source of {own}; Flux applies {names} only later"
         if unplaced:
-            names = _names(unplaced)
+            names = first_few(unplaced)
             return f"it may be in {names}, which Flux cannot apply yet; if not, add it to Git"
         return None
 
     def _depends_on(self, release: Release, other: Object | None) -> bool:
         return other != release and other in self._releases.upstream(release)
-
-
-def _names(some: list[Release]) -> str:
-    return first_few(list(map(str, some)))

@@ -167,7 +167,7 @@ class _Tree:
                 self.reach(other)
         words = "has not noticed yet that its dependencies are ready"
         if awaited:
-            words = f"waits for {first_few(list(map(str, awaited)))}"
+            words = f"waits for {first_few(awaited)}"
         quotes = (release.condition("Ready").message,)
         return Hold(release, words, quotes, is_fallback=bool(awaited))
 
