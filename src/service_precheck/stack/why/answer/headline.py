@@ -39,10 +39,7 @@ def headline(answer: Answer) -> str:
 
 def _about_cluster(answer: Answer) -> str:
     """Return a sentence of at most 160 characters. The causes have their own lines."""
-    count = len(answer.causes)
-    reasons = counted(count, "reason")
-    if count <= len(_NUMBERS):
-        reasons = reasons.replace(str(count), _NUMBERS[count - 1])
+    reasons = _count_reasons(answer.causes)
     if not answer.down:
         return f"All pods are ready, but not everything works, for {reasons}."
     namespaces = counted(len({item.namespace for item in answer.down}), "namespace")
@@ -105,15 +102,16 @@ def _is_about_the_only_workload(answer: Answer) -> bool:
 
 def _reasons(causes: list[Diagnosis]) -> str:
     """Return a text such as "two reasons: ...; ..."."""
-    count = len(causes)
     sentences = _first_sentences(causes)
-    if count == 1:
-        return f"one reason: {sentences}"
-    if count > MAX_CAUSES:
-        sentences += f"; and {count - MAX_CAUSES} more below"
-    if count > len(_NUMBERS):
-        return f"{count} reasons: {sentences}"
-    return f"{_NUMBERS[count - 1]} reasons: {sentences}"
+    if len(causes) > MAX_CAUSES:
+        sentences += f"; and {len(causes) - MAX_CAUSES} more below"
+    return f"{_count_reasons(causes)}: {sentences}"
+
+
+def _count_reasons(causes: list[Diagnosis]) -> str:
+    count = len(causes)
+    number = _NUMBERS[count - 1] if count <= len(_NUMBERS) else count
+    return "one reason" if count == 1 else f"{number} reasons"
 
 
 def _first_sentences(causes: list[Diagnosis]) -> str:
