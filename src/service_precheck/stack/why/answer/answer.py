@@ -1,5 +1,6 @@
 """The result of a search, for all output formats: causes, and the steps that lead to them."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from enum import StrEnum
 
@@ -27,6 +28,11 @@ class Explanation:
     def resources(self) -> list[Named]:
         """All objects that are not up because of the cause."""
         return list(dict.fromkeys(step.subject.resource for step in self.steps))
+
+
+def affected_by(explanations: Iterable[Explanation]) -> list[Named]:
+    """Return the objects that are not up because of any of some causes."""
+    return list(dict.fromkeys(item for own in explanations for item in own.resources))
 
 
 @dataclass(frozen=True)
@@ -97,14 +103,9 @@ class Answer:
         return steps
 
     @property
-    def affected(self) -> list[Named]:
-        """The objects that are not up because of any of the causes."""
-        return list(dict.fromkeys(step.subject.resource for step in self.steps))
-
-    @property
     def only_slow(self) -> list[Named]:
         """The workloads that are not up, although none of the causes is in their way."""
-        affected = set(self.affected)
+        affected = set(affected_by(self.explanations))
         return [workload for workload in self.down if workload not in affected]
 
     def qualified(self, name: str, resource: Named) -> str:

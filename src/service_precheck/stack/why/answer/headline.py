@@ -10,7 +10,7 @@ from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
 
-from .answer import Answer, Conclusion, Explanation
+from .answer import Answer, Conclusion, Explanation, affected_by
 from .cause_kinds import CauseKind
 from .steps import Diagnosis, Named, Step, Subject, is_job
 from .words import first_few, pods_are_ready
@@ -160,8 +160,8 @@ def _ready_state(answer: Answer) -> str:
 
 def _tools(answer: Answer) -> list[str]:
     """Return the names of the affected tools that apply manifests, such as Flux."""
-    tools = {item.tool for item in answer.affected if isinstance(item, Release | Application)}
-    return sorted(tools)
+    affected = affected_by(answer.explanations)
+    return sorted({item.tool for item in affected if isinstance(item, Release | Application)})
 
 
 def _side_steps(answer: Answer) -> list[Step]:
@@ -200,7 +200,7 @@ def _not_up(answer: Answer) -> str:
 
 
 def _broken_routes(answer: Answer) -> list[Named]:
-    return [resource for resource in answer.affected if isinstance(resource, ROUTES)]
+    return [item for item in affected_by(answer.explanations) if isinstance(item, ROUTES)]
 
 
 def _route_names(routes: list[Named]) -> str:

@@ -1,7 +1,7 @@
 """The sentences after the causes: what the search has checked, its doubts, and other failures."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
 from service_precheck.catalogue.lookup import BACKING_SERVICES
@@ -23,7 +23,8 @@ from service_precheck.stack.model.objects.operators.releases import FluxObject, 
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.routers import GatewayRoute, Ingress, Router
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.why.answer.answer import Explanation
+from service_precheck.stack.why.answer.answer import Explanation, affected_by
+from service_precheck.stack.why.answer.steps import Named
 from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH, times
 from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.fetching.containers import (
@@ -78,42 +79,42 @@ def _checked_as(resource: Object) -> type[Object]:
 def doubts(cluster: Cluster, examined: list[Object]) -> list[str]:
     """Return the reasons to distrust the answer "up"."""
     workloads = only(Workload, examined)
+    logs = [log for workload in workloads for log in calls.ready_logs(cluster, workload)]
+    off = {phrase for workload in workloads for phrase in calls.switched_off(cluster, workload)}
+    unread = {host for workload in workloads for host in calls.unread_hosts(cluster, workload)}
     return [
-        *_recent_restarts(cluster, workloads),
-        *_note("These logs end with a failed connection", list(_complaints(cluster, workloads))),
-        *_note("These logs show a refused login", list(_refusals(cluster, workloads))),
-        *_switched_off_callees(cluster, workloads),
+        *_note("Restarted recently", list(_recent_restarts(cluster, workloads))),
+        *_note("These logs end with a failed connection", list(_complaints(logs))),
+        *_note("These logs show a refused login", list(_refusals(cluster, logs))),
+        *_note("Running pods have addresses of servers that are switched off", sorted(off)),
         *services.notes(cluster, only(Service, examined)),
         *routers.notes(cluster, only(Router, examined)),
         *_suspended(cluster, only(Release, examined)),
         *_unsettled(only(Application, examined)),
-        *_unread_callees(cluster, workloads),
+        *_note("Not checked, because kubectl cannot read their namespaces", sorted(unread)),
     ]
 
 
-def _complaints(cluster: Cluster, workloads: list[Workload]) -> Iterator[str]:
-    for workload in workloads:
-        for container, log in calls.ready_logs(cluster, workload):
-            if fails_to_connect(line := last_message(log)):
-                yield _quote(container, line)
+def _complaints(logs: list[tuple[LiveContainer, str]]) -> Iterator[str]:
+    for container, log in logs:
+        if fails_to_connect(line := last_message(log)):
+            yield _quote(container, line)
 
 
-def _refusals(cluster: Cluster, workloads: list[Workload]) -> Iterator[str]:
+def _refusals(cluster: Cluster, logs: list[tuple[LiveContainer, str]]) -> Iterator[str]:
     """Yield the refused logins of ready clients that are recent, or that end their logs."""
-    for workload in workloads:
-        for container, log in calls.ready_logs(cluster, workload):
-            line = "" if _is_backing_service(container) else refused_login(log)
-            if line and line != last_message(log):
-                recent = cluster.requests.log(container, since=cluster.now - RECENT_SECONDS)
-                line = refused_login(recent)
-            if line:
-                yield _quote(container, without_objects(container.quoted([line])[0]))
+    for container, log in logs:
+        line = "" if _is_backing_service(container) else refused_login(log)
+        if line and line != last_message(log):
+            recent = cluster.requests.log(container, since=cluster.now - RECENT_SECONDS)
+            line = refused_login(recent)
+        if line:
+            yield _quote(container, without_objects(container.quoted([line])[0]))
 
 
 def _is_backing_service(container: LiveContainer) -> bool:
     """Return True for a server such as PostgreSQL, which logs the failed logins of any client."""
-    ports = {port.container_port for port in container.spec.ports}
-    has_its_port = any(ports.intersection(known.ports) for known in BACKING_SERVICES)
+    has_its_port = any(container.ports.keys() & known.ports for known in BACKING_SERVICES)
     return has_its_port or backing_service_in(container.spec.image_name) is not None
 
 
@@ -121,19 +122,17 @@ def _quote(container: LiveContainer, line: str) -> str:
     return f"{container.pod.name} ({container.quoted([line])[0][:MAX_QUOTE_LENGTH]})"
 
 
-def _recent_restarts(cluster: Cluster, workloads: list[Workload]) -> list[str]:
-    sentences: list[str] = []
-    for workload in workloads:
-        for pod in cluster.current_pods(workload):
-            sentences += _restarts_in(cluster, pod)
-    return _note("Restarted recently", sentences)
+def _recent_restarts(cluster: Cluster, workloads: list[Workload]) -> Iterator[str]:
+    for pod in _pods(cluster, workloads):
+        for container in containers_of(pod):
+            started = container.running_since
+            if container.restarts and started > cluster.now - STABLE_SECONDS:
+                yield f"{pod.name} ({times(container.restarts)}, last {cluster.since(started)} ago)"
 
 
-def _restarts_in(cluster: Cluster, pod: Pod) -> Iterator[str]:
-    for container in containers_of(pod):
-        started = container.running_since
-        if container.restarts and started > cluster.now - STABLE_SECONDS:
-            yield f"{pod.name} ({times(container.restarts)}, last {cluster.since(started)} ago)"
+def _pods(cluster: Cluster, objects: Iterable[Named]) -> list[Pod]:
+    """Return the current pods of the workloads among some objects."""
+    return [pod for workload in only(Workload, objects) for pod in cluster.current_pods(workload)]
 
 
 def _suspended(cluster: Cluster, releases: list[Release]) -> list[str]:
@@ -153,8 +152,7 @@ def _unsettled(applications: list[Application]) -> list[str]:
 def unclear_statuses(cluster: Cluster, shown: list[Explanation]) -> list[str]:
     """Return a sentence about the operators' objects that the search cannot judge, if any."""
     unclear = {item for item in operators.at_home(cluster) if not item.has_clear_status}
-    for explanation in shown:
-        unclear.difference_update(explanation.resources)
+    unclear.difference_update(affected_by(shown))
     title = "These objects were ignored, because their status shows neither success nor failure"
     return _note(title, sorted(map(str, unclear)))
 
@@ -180,13 +178,11 @@ def skipped_servers(cluster: Cluster, examined: list[Object]) -> list[str]:
 
 def restarted_gates(cluster: Cluster, shown: list[Explanation]) -> list[str]:
     """Return a sentence about the gates that exit to get fresh variables, if any."""
-    resources = (resource for explanation in shown for resource in explanation.resources)
     names = set()
-    for workload in only(Workload, resources):
-        for pod in cluster.current_pods(workload):
-            gates = (item for item in containers_of(pod) if item.holds_back and item.is_gate)
-            if any(gate.exit_code == ExitStatus.RESTART for gate in gates):
-                names.add(pod.name)
+    for pod in _pods(cluster, affected_by(shown)):
+        gates = (item for item in containers_of(pod) if item.holds_back and item.is_gate)
+        if any(gate.exit_code == ExitStatus.RESTART for gate in gates):
+            names.add(pod.name)
     title = (
         "The gates of these pods restart to read a corrected Secret or ConfigMap, if a "
         "password stays refused, or a server has never worked; "
@@ -197,8 +193,7 @@ def restarted_gates(cluster: Cluster, shown: list[Explanation]) -> list[str]:
 
 def missing_gates(cluster: Cluster, examined: list[Object]) -> list[str]:
     """Return a sentence about the pods that have the annotation but no gate, if any."""
-    pods = (pod for workload in only(Workload, examined) for pod in cluster.current_pods(workload))
-    names = sorted({pod.name for pod in pods if future_gate(pod.template)})
+    names = sorted({pod.name for pod in _pods(cluster, examined) if future_gate(pod.template)})
     title = (
         f"These pods have the annotation {WAIT_FOR} but no gate, because the admission policy was "
         "missing or switched off when they were created; enable it or use the Component, and "
@@ -211,8 +206,7 @@ def about_injected_gates(cluster: Cluster, shown: list[Explanation]) -> list[str
     """Return how to move the gates that come too late, and how to open those that wait."""
     moves: set[str] = set()
     waiting: dict[str, set[str]] = {}
-    resources = [resource for explanation in shown for resource in explanation.resources]
-    for workload in only(Workload, resources):
+    for workload in only(Workload, affected_by(shown)):
         for pod in cluster.current_pods(workload):
             ahead = [container for container in containers_of(pod) if container.holds_back]
             gate = next((container for container in ahead if is_injected(container.spec)), None)
@@ -259,18 +253,6 @@ def mistyped_fields(examined: list[Object]) -> list[str]:
     return _note("This answer may be incomplete", sorted(sentences))
 
 
-def _switched_off_callees(cluster: Cluster, workloads: list[Workload]) -> list[str]:
-    phrases = {phrase for client in workloads for phrase in calls.switched_off(cluster, client)}
-    return _note("Running pods have addresses of servers that are switched off", sorted(phrases))
-
-
-def _unread_callees(cluster: Cluster, workloads: list[Workload]) -> list[str]:
-    hosts: set[str] = set()
-    for workload in workloads:
-        hosts.update(calls.unread_hosts(cluster, workload))
-    return _note("Not checked, because kubectl cannot read their namespaces", sorted(hosts))
-
-
 def other_causes(cluster: Cluster, shown: list[Explanation]) -> list[str]:
     """Return a sentence about the causes in the namespace that no known wait leads to, if any.
 
@@ -278,9 +260,7 @@ def other_causes(cluster: Cluster, shown: list[Explanation]) -> list[str]:
     """
     if shown and not any(is_symptom(explanation.cause) for explanation in shown):
         return []
-    explained = set()
-    for explanation in shown:
-        explained.update(explanation.resources)
+    explained = set(affected_by(shown))
     broken = only_broken(find_causes(cluster, Walk.from_namespace))
     others = [other.cause for other in broken if explained.isdisjoint(other.resources)]
     sentences = [cause.sentence for cause in sorted(others, key=is_symptom)]

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.why.answer.answer import Answer, Explanation
+from service_precheck.stack.why.answer.answer import Answer, Explanation, affected_by
 from service_precheck.stack.why.answer.steps import Named, is_job
 from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.fetching.requests import only
@@ -112,7 +112,7 @@ def _not_up(
     """Return the objects of a topic that are not up."""
     if not isinstance(topic, list):
         return [topic] if explanations else []
-    at_fault = {item for broken in only_broken(explanations) for item in broken.resources}
+    at_fault = set(affected_by(only_broken(explanations)))
     down: list[Named] = []
     for workload in topic:
         is_at_fault = cluster.stack.owner(workload) in at_fault
