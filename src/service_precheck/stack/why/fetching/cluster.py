@@ -64,7 +64,6 @@ class Cluster:
         self.stack = Stack(self.requests.objects())
         self.producers = Producers(self.requests, self.releases, self.stack)
         self._configured: dict[str, Stack] = {}
-        self._resources: dict[tuple[str, str], dict[str, list[Object]]] = {}
 
     @property
     def routers(self) -> list[Router]:
@@ -79,15 +78,6 @@ class Cluster:
         """The Services with a selector in the namespace of the question."""
         services = self.stack.services.values()
         return [item for item in services if item.namespace == self.home and not item.is_external]
-
-    def resources(self, kind: str, namespace: str, name: str) -> list[Object]:
-        """Return the readable objects with a name. `kind` is any spelling that kubectl accepts."""
-        if (kind, namespace) not in self._resources:
-            by_name = self._resources[kind, namespace] = {}
-            for item in self.requests.find(kind, namespace) or ():
-                resource = item.with_default_namespace(namespace)
-                by_name.setdefault(resource.name, []).append(resource)
-        return self._resources[kind, namespace].get(name, [])
 
     def with_config_maps(self, workload: Workload) -> Stack:
         """Return the stack with the ConfigMaps of a workload's namespace, if it uses any.

@@ -39,7 +39,6 @@ class Producers:
         self._requests = requests
         self._releases = releases
         self._stack = stack
-        self._listed = cache(self._list)
         self._stack_with = cache(self._extend_stack)
         trackers = filter(None, map(tracked_by, stack.workloads))
         likely = [requests.home, ARGO_CD_NAMESPACE, *(item.namespace for item in trackers)]
@@ -68,11 +67,7 @@ class Producers:
         if not issubclass(kind, CustomResource):
             return self._stack.get(reference)
         resource = PRODUCER_KINDS.get(reference.full_kind, reference.full_kind)
-        return self._listed(resource, reference.namespace).get(reference.name)
-
-    def _list(self, kind: str, namespace: str) -> dict[str, Object]:
-        found = self._requests.readable(kind, namespace)
-        return {item.name: item.with_default_namespace(namespace) for item in found}
+        return self._requests.named(resource, reference.namespace, reference.name)
 
     def gitops_object_of(self, resource: Named) -> Reference | None:
         """Return the release or the Application of an object, even if it is unreadable."""

@@ -4,13 +4,11 @@ For the fields, see https://fluxcd.io/flux/components/.
 """
 
 import re
-from functools import cache
 
 from service_precheck.stack.model.api.meta import Reference, plural
 from service_precheck.stack.model.graphs import reachable
-from service_precheck.stack.model.objects.base import RELEASES
+from service_precheck.stack.model.objects.base import RELEASES, Object
 from service_precheck.stack.model.objects.operators.releases import (
-    FluxObject,
     FluxSource,
     Release,
     source_reference,
@@ -28,7 +26,6 @@ class Releases:
 
     def __init__(self, requests: Requests) -> None:
         self._requests = requests
-        self._list = cache(self._find_all)
         self.all: list[Release] = []
         for kind in FLUX_KINDS:
             self.all += only(Release, requests.everywhere(kind, (requests.home, FLUX_NAMESPACE)))
@@ -36,10 +33,6 @@ class Releases:
         self.namespaces: dict[tuple[str, str], list[str]] = {}
         for known in self._known:
             self.namespaces.setdefault((known.kind, known.name), []).append(known.namespace)
-
-    def _find_all(self, kind: str, namespace: str) -> dict[str, FluxObject]:
-        found = self._requests.readable(kind, namespace)
-        return {resource.name: resource for resource in only(FluxObject, found)}
 
     def get(self, reference: Reference | None) -> Release | None:
         """Return a release, or None if it is missing or unreadable."""
@@ -51,13 +44,15 @@ class Releases:
         found = self.find(reference)
         return found if isinstance(found, FluxSource) else None
 
-    def find(self, reference: Reference | None) -> FluxObject | None:
+    def find(self, reference: Reference | None) -> Object | None:
         """Return a release or a source, or None if it is missing or unreadable."""
         if reference is None:
             return None
         if reference in self._known:
             return self._known[reference]
-        return self._list(plural(reference.full_kind), reference.namespace).get(reference.name)
+        return self._requests.named(
+            plural(reference.full_kind), reference.namespace, reference.name
+        )
 
     def is_missing(self, reference: Reference) -> bool:
         """Return True if a release or a source certainly does not exist."""

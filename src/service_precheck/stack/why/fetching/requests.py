@@ -6,6 +6,7 @@ ingress classes, for namespaces and for some custom kinds.
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cache
 from http import HTTPStatus
 
 from service_precheck.core.text import counted, listed
@@ -61,6 +62,7 @@ class Requests:
         # If kubectl fails to get one of these, the answer has a note.
         self._noted = dict.fromkeys(("logs", "events", "configmaps"))
         self._additions: dict[Request, None] = {}
+        self._by_name = cache(self._index)
         self.home = namespaces[0]
         self._namespaces = {namespace: _basics(namespace) for namespace in namespaces}
         needed = [Listing(kind, namespace) for namespace in namespaces for kind in KINDS]
@@ -78,6 +80,7 @@ class Requests:
 
     def fetch(self) -> bool:
         """Make the requests that the search has noted. Return False if there are none."""
+        self._by_name.cache_clear()
         return self._replies.fetch()
 
     def prefetch(self, namespace: str) -> None:
@@ -162,6 +165,17 @@ class Requests:
     def readable(self, kind: str, namespace: str) -> list[Object]:
         """Like `find`, but the list is empty if the objects are unknown."""
         return self.find(kind, namespace) or []
+
+    def named(self, kind: str, namespace: str, name: str) -> Object | None:
+        """Like `find`, but return the object with a name, or None if it is missing or unknown."""
+        return self._by_name(kind, namespace).get(name)
+
+    def _index(self, kind: str, namespace: str) -> dict[str, Object]:
+        # A cluster-wide object gets the namespace in which somebody has named it.
+        return {
+            item.name: item if item.namespace else item.with_default_namespace(namespace)
+            for item in self.readable(kind, namespace)
+        }
 
     def everywhere(self, kind: str, fallback: Iterable[str]) -> list[Object]:
         """Return the objects of a kind in all namespaces, or else in the `fallback` namespaces."""

@@ -110,10 +110,9 @@ def _custom(cluster: Cluster, question: _Question) -> Topic | None:
     word = question.word.lower()
     if not word or built_in(word):
         return None
-    found = cluster.settled(lambda: cluster.resources(word, cluster.home, question.name))
-    if not found:
+    resource = cluster.settled(lambda: cluster.requests.named(word, cluster.home, question.name))
+    if resource is None:
         return _owned_by_unseen(cluster, word, question.name)
-    resource = found[0]
     workload = cluster.stack.get(resource.reference)
     if isinstance(workload, Workload):
         return [workload]

@@ -143,7 +143,7 @@ class KubeTarget:
     def _custom_objects(self) -> list[Object]:
         spec, namespace = self._spec, self._namespace
         if spec.name:
-            return self._cluster.resources(spec.kind, namespace, spec.name)
+            return only(Object, [self._cluster.requests.named(spec.kind, namespace, spec.name)])
         selected = self._cluster.requests.find(spec.kind, namespace, labels=spec.selector)
         if selected is None:
             return []
