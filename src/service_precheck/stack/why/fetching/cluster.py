@@ -5,6 +5,7 @@ from collections.abc import Callable, Sequence
 
 from service_precheck.core.text import duration
 from service_precheck.stack.inputs.requests import Source
+from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.names.hosts import lacking_svc, namespace_in, place_of
 from service_precheck.stack.model.needs.intent import meant_by
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
@@ -15,6 +16,7 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.templates import borrowers
+from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoService
 from service_precheck.stack.model.routing.policies import blocking_dns
@@ -78,6 +80,20 @@ class Cluster:
         """The Services with a selector in the namespace of the question."""
         services = self.stack.services.values()
         return [item for item in services if item.namespace == self.home and not item.is_external]
+
+    def lacks(self, workload: Reference) -> bool:
+        """Return True if a workload certainly does not exist."""
+        kind = workload_kind(workload)
+        if kind is None or self.stack.get(workload):
+            return False
+        return self.requests.has_listed(kind, workload.namespace)
+
+    def has_lost(self, member: Reference) -> bool:
+        """Return True for a workload that should run for ever, but certainly does not exist."""
+        kind = workload_kind(member)
+        if kind is None or kind.group != member.group or kind.lifetime is not Lifetime.ENDLESS:
+            return False
+        return self.lacks(member)
 
     def with_config_maps(self, workload: Workload) -> Stack:
         """Return the stack with the ConfigMaps of a workload's namespace, if it uses any.

@@ -18,7 +18,6 @@ from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.fetching.containers import should_be_up
 from service_precheck.stack.why.fetching.requests import only
 
-from .absence import is_gone
 from .reports import PATIENCE, report
 
 
@@ -135,7 +134,7 @@ def _absent(cluster: Cluster, application: Application, namespace: str) -> list[
         member.reference
         for member in application.members
         if member.namespace == namespace
-        and (member.health.status == "Missing" or is_gone(cluster, member.reference))
+        and (member.health.status == "Missing" or cluster.has_lost(member.reference))
     ]
 
 

@@ -5,7 +5,6 @@ These rules read fields that Argo's Rollout has introduced. They apply to any ki
 
 from dataclasses import replace
 
-from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import pods_behind, services_of
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
@@ -18,7 +17,7 @@ from service_precheck.stack.why.producers.reports import quote_message
 
 def failed_update(cluster: Cluster, workload: Workload) -> Step | None:
     """Return why an update cannot end, even if all pods become ready; or None."""
-    if _lacks_template(cluster, workload):
+    if cluster.lacks(workload.template_source):
         cause = missing(cluster, workload.template_source, workload)
         advice = Edit("then create it, or correct workloadRef", workload, in_template=False)
         return Step(Subject(workload), "has no pod template", replace(cause, advice=advice))
@@ -33,14 +32,6 @@ def failed_update(cluster: Cluster, workload: Workload) -> Step | None:
     if workload.is_aborted:
         return _aborted(cluster, workload)
     return None
-
-
-def _lacks_template(cluster: Cluster, workload: Workload) -> bool:
-    source = workload.template_source
-    kind = workload_kind(source)
-    if kind is None or cluster.stack.get(source):
-        return False
-    return cluster.requests.has_listed(kind, source.namespace)
 
 
 def _aborted(cluster: Cluster, workload: Workload) -> Step:

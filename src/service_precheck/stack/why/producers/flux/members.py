@@ -13,7 +13,6 @@ from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.fetching import releases
 from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.fetching.containers import should_be_up
-from service_precheck.stack.why.producers.absence import is_gone
 from service_precheck.stack.why.producers.reports import report
 
 
@@ -69,7 +68,7 @@ def deletion_steps(
     gone = []
     for member in release.inventory:
         is_meant = member.namespace == namespace and name in (None, member.name)
-        if is_meant and is_gone(cluster, member):
+        if is_meant and cluster.has_lost(member):
             gone.append(str(member))
     if not gone:
         return []
