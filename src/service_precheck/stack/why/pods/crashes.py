@@ -64,11 +64,9 @@ class CrashedContainer(ContainerExplainer):
         if limit := self._container.spec.resources.limits.get("memory"):
             sentence += f" at its limit of {limit}"
             action = "then raise the memory limit"
-        cause = self._cause(
-            CauseKind.CRASH, sentence, self._edit(action), reason=Reason.OUT_OF_MEMORY
-        )
+        cause = self._cause(CauseKind.CRASH, sentence, self._edit(action))
         last = self._log_excerpt()[-1:]
-        return self._step(f"was OOMKilled{self._which}", cause, *last, caption="its log ends with")
+        return self._with_log("was OOMKilled", cause.with_reason(Reason.OUT_OF_MEMORY), last)
 
     def _not_started(self) -> Step:
         message = self._container.end.message.rpartition("process: ")[2]
@@ -84,13 +82,9 @@ class CrashedContainer(ContainerExplainer):
 
     def _killed_by_hook(self, message: str) -> Step:
         sentence = f"the postStart hook of {self._name} fails, so the kubelet keeps killing it"
-        cause = self._cause(
-            CauseKind.CONTAINER,
-            sentence,
-            self._edit("then correct the hook"),
-            reason=Reason.CRASH,
-        )
-        return self._step(f"was killed{self._which}", cause, *self._container.quoted([message]))
+        cause = self._cause(CauseKind.CONTAINER, sentence, self._edit("then correct the hook"))
+        quotes = self._container.quoted([message])
+        return self._step(f"was killed{self._which}", cause.with_reason(Reason.CRASH), *quotes)
 
     def _fatal_failure_of(self, probe: ProbeKind) -> str:
         """Return a probe's last failure if the kubelet may have ended the container, or ""."""
@@ -114,11 +108,9 @@ class CrashedContainer(ContainerExplainer):
             allowed = duration(container.time_allowed(probe))
             action = f"if it needs more than {allowed} to start, set a startup probe with more time"
         words = f"was restarted {times(container.restarts)}{self._which}"
-        cause = self._cause(
-            CauseKind.PROBE, sentence, self._edit(action), self._logs, reason=Reason.CRASH
-        )
+        cause = self._cause(CauseKind.PROBE, sentence, self._edit(action), self._logs)
         last = [f"its log: {line}" for line in self._log_excerpt()[-1:]]
-        return self._step(words, cause, message, *last)
+        return self._step(words, cause.with_reason(Reason.CRASH), message, *last)
 
     def _exited(self) -> Step:
         status = _exit_status(self._container.exit_code)
@@ -131,16 +123,9 @@ class CrashedContainer(ContainerExplainer):
         advice = self._remedy(" ".join(quotes))
         lacks_command = self._container.exit_code == _NOT_FOUND_STATUS or self._exec_error()
         reason = Reason.NO_COMMAND if lacks_command else Reason.CRASH
-        cause = self._cause(
-            CauseKind.CRASH,
-            self._exit_sentence(status),
-            advice,
-            self._logs,
-            evidence,
-            reason=reason,
-        )
-        words = f"exited with status {status}{self._which}"
-        return self._step(words, cause, *quotes, caption="its log ends with")
+        sentence = self._exit_sentence(status)
+        cause = self._cause(CauseKind.CRASH, sentence, advice, self._logs, evidence)
+        return self._with_log(f"exited with status {status}", cause.with_reason(reason), quotes)
 
     def _exit_sentence(self, status: str) -> str:
         container = self._container

@@ -46,13 +46,11 @@ class Explainer:
         advice: Advice = "",
         command: str = "",
         evidence: tuple[str, ...] = (),
-        *,
-        reason: Reason = Reason.OTHER,
     ) -> Diagnosis:
         objects = () if kind == CauseKind.STARTING else (self._workload.reference,)
         if not command:
             command = self._kubectl(f"describe pod {self._pod.name}")
-        return Diagnosis(kind, sentence, objects, command, advice, evidence, reason=reason)
+        return Diagnosis(kind, sentence, objects, command, advice, evidence)
 
     def _starting(self, state: str = "is starting", command: str = "") -> Diagnosis:
         # A workload that has a ready pod has started already.
@@ -93,6 +91,9 @@ class ContainerExplainer(Explainer):
             return container.end.message
         return log
 
+    def _with_log(self, words: str, cause: Diagnosis, quotes: tuple[str, ...]) -> Step:
+        return self._step(f"{words}{self._which}", cause, *quotes, caption="its log ends with")
+
     def _failure_of(self, probe: ProbeKind) -> str:
         """Return the last failure of a `readiness`, `liveness` or `startup` probe, or ""."""
         container = self._container
@@ -112,10 +113,9 @@ class ContainerExplainer(Explainer):
     ) -> Step:
         advice = self._edit("then correct the command or the image")
         evidence = (self._container.image, message)
-        cause = self._cause(
-            CauseKind.CONTAINER, f"{what} cannot run", advice, command, evidence, reason=reason
-        )
-        return self._step(f"{words}{self._which}", cause, *self._container.quoted([message]))
+        cause = self._cause(CauseKind.CONTAINER, f"{what} cannot run", advice, command, evidence)
+        quotes = self._container.quoted([message])
+        return self._step(f"{words}{self._which}", cause.with_reason(reason), *quotes)
 
 
 def refused_port(message: str) -> int | None:

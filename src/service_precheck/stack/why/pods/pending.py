@@ -63,14 +63,9 @@ class PendingPod(Explainer):
             sentence = f"the command of {self._name} cannot run"
             advice = self._edit("then correct the command or the image")
         quotes = container.quoted([message.partition(" (pod: ")[0]])
-        cause = self._cause(
-            CauseKind.CONTAINER,
-            sentence,
-            advice,
-            evidence=(container.image, *quotes),
-            reason=reason,
-        )
-        return self._step(words, cause, *quotes)
+        evidence = (container.image, *quotes)
+        cause = self._cause(CauseKind.CONTAINER, sentence, advice, evidence=evidence)
+        return self._step(words, cause.with_reason(reason), *quotes)
 
     def _mounts_image(self, container: LiveContainer) -> bool:
         return any(self._pod.pod.volume(mount.name).image for mount in container.spec.volume_mounts)

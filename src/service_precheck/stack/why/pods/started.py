@@ -209,15 +209,11 @@ class StartedContainer(ContainerExplainer):
         if may_be_in_settings:
             what, action = f"its variables or {what}", "then correct the variables or the targets"
         sentence = f"the gate of {self._name} rejects {what}"
-        cause = self._cause(
-            CauseKind.TARGET, sentence, self._edit(action), self._logs, reason=Reason.INVALID_TARGET
-        )
+        cause = self._cause(CauseKind.TARGET, sentence, self._edit(action), self._logs)
+        cause = cause.with_reason(Reason.INVALID_TARGET)
         # The gate has masked its secrets already.
         return self._step("exited with status 2", cause, *map(str.strip, lines))
 
     def _last_line(self) -> tuple[str, ...]:
         log = self._cluster.requests.log(self._container, spare="quotes")
         return self._container.quoted(log_excerpt(log)[-1:])
-
-    def _with_log(self, words: str, cause: Diagnosis, quotes: tuple[str, ...]) -> Step:
-        return self._step(f"{words}{self._which}", cause, *quotes, caption="its log ends with")
