@@ -7,7 +7,7 @@ from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.stack.rollout.keeper import end_in, job_events
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
-from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is_job
+from service_precheck.stack.why.answer.steps import Step, Subject, is_job
 
 from .status import Scene, State, Status, up
 
@@ -21,7 +21,6 @@ def absent_status(
     """
     cluster = scene.cluster
     name = f"the {item.kind} {cluster.called(item)}"
-    command = cluster.command(item.namespace, "get events")
     if is_job(item):
         reply = cluster.requests.reply(job_events(item))
         end = end_in(reply, item)
@@ -30,7 +29,7 @@ def absent_status(
             return up(item)
         if end:
             advice = "to keep its log, raise ttlSecondsAfterFinished"
-            cause = Diagnosis(CauseKind.JOB, f"{name} has failed", (item,), command, advice)
+            cause = cluster.blame(CauseKind.JOB, item, f"{name} has failed", advice, "get events")
             cause = cause.with_reason(Reason.FAILED_JOB)
             step = Step(Subject(item), "has failed, and is deleted now", cause, (end.message,))
             return Status(State.NOT_UP, item, [step])
@@ -43,6 +42,6 @@ def absent_status(
     if not workload_kind(item):
         # An operator or a hook may remove an object that has served its purpose.
         return up(item, f"{item} has been deleted.")
-    cause = Diagnosis(CauseKind.MISSING, f"{name} has been deleted", (item,), command)
+    cause = cluster.blame(CauseKind.MISSING, item, f"{name} has been deleted", words="get events")
     step = Step(Subject(item), "no longer exists", cause.with_reason(Reason.MISSING))
     return Status(State.NOT_UP, item, [step])

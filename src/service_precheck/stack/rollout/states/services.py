@@ -62,14 +62,9 @@ def _without_address(scene: Scene, item: Service | Ingress, notes: list[str]) ->
     quote = quote_message(errors[0].message)
     if min(error.first_time for error in errors) < scene.began:
         return up(item, *notes, f"{item} had no external address before the release: {quote}")
-    cause = Diagnosis(
-        CauseKind.ADDRESS,
-        f"the {item.kind} {cluster.called(item)} gets no external address",
-        (item.reference,),
-        cluster.describe_command(item),
-        "then fix what its controller reports",
-        reason=Reason.REFUSED_ADDRESS,
-    )
+    sentence = f"the {item.kind} {cluster.called(item)} gets no external address"
+    cause = cluster.blame(CauseKind.ADDRESS, item, sentence, "then fix what its controller reports")
+    cause = cause.with_reason(Reason.REFUSED_ADDRESS)
     step = Step(Subject(item), "has a warning from its controller", cause, (quote,))
     return Status(State.NOT_UP, item, [step.as_of(errors[0].time)])
 

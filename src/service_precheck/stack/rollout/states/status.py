@@ -9,7 +9,7 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.steps import Diagnosis, Named, Step, Subject
+from service_precheck.stack.why.answer.steps import Named, Step, Subject
 from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.pods.explainer import MOMENT
 from service_precheck.stack.why.search.walk import Walk
@@ -56,7 +56,7 @@ class Scene:
 
     def starting(self, item: Named, sentence: str, words: str, until: float = math.inf) -> Status:
         """Return the status of an object that only needs time. `words` follow its name."""
-        cause = Diagnosis(CauseKind.STARTING, sentence, (), self.cluster.describe_command(item))
+        cause = self.cluster.blame(CauseKind.STARTING, item, sentence)
         return Status(State.NOT_UP, item, [Step(Subject(item), words, cause)], up_at=until)
 
     def first_moment(self, item: Object, lacking: str) -> Status | None:

@@ -34,9 +34,8 @@ def no_local_pod(cluster: Cluster, route: Route, node: str) -> Blocker | None:
     if not pods:
         problem = "has internalTrafficPolicy: Local, but no pod on the client's node"
         sentence = f"the service {cluster.called(service)} {problem}"
-        command = cluster.command(service.namespace, "get pods -o wide")
         advice = f"then run one of its pods on {node}, or remove internalTrafficPolicy"
-        return Diagnosis(CauseKind.POLICY, sentence, (service.reference,), command, advice)
+        return cluster.blame(CauseKind.POLICY, service, sentence, advice, "get pods -o wide")
     if service.publishes_early or any(pod.ready_since for pod in pods):
         return None
     return cluster.subject(pods[0])

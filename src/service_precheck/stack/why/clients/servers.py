@@ -68,9 +68,8 @@ def _too_few_replicas(waiter: LiveWaiter, attempt: FailedAttempt, route: Route) 
     if not server.traits.has_replicas or server.replicas >= needed:
         return None
     sentence = f"{has_only_replicas(waiter.cluster, server)}, but {waiter.name} needs {needed}"
-    command = waiter.cluster.command(server.namespace, f"get {server}")
     advice = Edit(f"then add replicas to {server}, or lower #min=", waiter.workload)
-    return Diagnosis(CauseKind.MISSING, sentence, (server.reference,), command, advice)
+    return waiter.cluster.blame(CauseKind.MISSING, server, sentence, advice, f"get {server}")
 
 
 def _obstacle(waiter: LiveWaiter, attempt: FailedAttempt, route: Route) -> Blocker | None:

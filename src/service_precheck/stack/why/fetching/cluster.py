@@ -22,7 +22,15 @@ from service_precheck.stack.model.routing.faults import NoService
 from service_precheck.stack.model.routing.policies import blocking_dns
 from service_precheck.stack.model.routing.route import Destination, Outside, Route, route
 from service_precheck.stack.model.routing.selectors import servers
-from service_precheck.stack.why.answer.steps import Blockers, Named, Subject, is_job
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
+from service_precheck.stack.why.answer.steps import (
+    Advice,
+    Blockers,
+    Diagnosis,
+    Named,
+    Subject,
+    is_job,
+)
 
 from .containers import LiveContainer, containers_of
 from .destinations import Unreadable, ready_pods_in
@@ -294,6 +302,17 @@ class Cluster:
         if resource.namespace == self.home and not self.is_one_of_many:
             return resource.name
         return f"{resource.name} in namespace {resource.namespace}"
+
+    def blame(
+        self, kind: CauseKind, resource: Named, sentence: str, advice: Advice = "", words: str = ""
+    ) -> Diagnosis:
+        """Return a cause that names an object to correct, unless it only needs time.
+
+        The next command has these `words` for kubectl. By default, it describes the object.
+        """
+        objects = () if kind is CauseKind.STARTING else (Subject(resource).reference,)
+        command = self.command(resource.namespace, words or f"describe {resource}")
+        return Diagnosis(kind, sentence, objects, command, advice)
 
     def command(self, namespace: str, words: str) -> str:
         """Return a kubectl command that reaches the same cluster and namespace as the search.

@@ -62,12 +62,10 @@ def _cause_in(cluster: Cluster, event: Event, claim: Claim, user: Object) -> Dia
 def _without_volume(
     cluster: Cluster, claim: Claim, user: Object, *, may_be_slow: bool
 ) -> Diagnosis:
-    command = cluster.command(claim.namespace, f"describe pvc {claim.name}")
+    kind, sentence = CauseKind.STORAGE, f"the PVC {cluster.called(claim)} is not bound to a volume"
     if may_be_slow and cluster.now - claim.created < STUCK:
-        sentence = f"{cluster.called(user)} waits for a new volume"
-        return Diagnosis(CauseKind.STARTING, sentence, (), command)
-    sentence = f"the PVC {cluster.called(claim)} is not bound to a volume"
-    return Diagnosis(CauseKind.STORAGE, sentence, (claim.reference,), command)
+        kind, sentence = CauseKind.STARTING, f"{cluster.called(user)} waits for a new volume"
+    return cluster.blame(kind, claim, sentence, words=f"describe pvc {claim.name}")
 
 
 def _no_class(cluster: Cluster, claim: Claim, name: str) -> Diagnosis:

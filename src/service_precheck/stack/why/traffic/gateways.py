@@ -35,17 +35,15 @@ def faults(cluster: Cluster, route: GatewayRoute, *, has_known_backend_fault: bo
             if has_known_backend_fault and _may_repeat_backend_fault(objection):
                 continue
             cause = _rejected(cluster, route, attachment.parent, objection)
-            steps.append(Step(Subject(route), words, cause, cause.quotes))
+            steps.append(Step(Subject(route), words, cause, (_quote(objection),)))
     return steps
 
 
 def unconfirmed(cluster: Cluster, route: GatewayRoute) -> list[Step]:
     """Return a step for each parent that has not accepted the route's current spec."""
-    command = cluster.command(route.namespace, f"describe {route}")
     if not route.attachments:
         advice = Edit("then set parentRefs", route)
-        sentence = f"{route} names no gateway"
-        cause = Diagnosis(CauseKind.ROUTE, sentence, (route.reference,), command, advice)
+        cause = cluster.blame(CauseKind.ROUTE, route, f"{route} names no gateway", advice)
         return [Step(Subject(route), "has no parentRefs", cause)]
     steps = []
     for attachment in route.attachments:
@@ -54,10 +52,10 @@ def unconfirmed(cluster: Cluster, route: GatewayRoute) -> list[Step]:
         parent = _name(cluster, attachment.parent)
         sentence = f"the {parent} has not accepted the current version of {route}"
         if cluster.now - route.created < STUCK:
-            cause = Diagnosis(CauseKind.STARTING, f"{sentence} yet", (), command)
+            cause = cluster.blame(CauseKind.STARTING, route, f"{sentence} yet")
         else:
             remedy = f"{ASK_AGAIN}; otherwise check parentRefs and the gateway's controller"
-            cause = Diagnosis(CauseKind.ROUTE, sentence, (route.reference,), command, remedy)
+            cause = cluster.blame(CauseKind.ROUTE, route, sentence, remedy)
         steps.append(Step(Subject(route), f"needs the {parent}", cause))
     return steps
 
@@ -73,14 +71,9 @@ def _rejected(
     cluster: Cluster, route: GatewayRoute, parent: Reference, objection: Condition
 ) -> Diagnosis:
     what = str(route) if objection.type == "Accepted" else f"a part of {route}"
-    return Diagnosis(
-        CauseKind.ROUTE,
-        f"the {_name(cluster, parent)} rejects {what}",
-        (route.reference,),
-        cluster.command(route.namespace, f"describe {route}"),
-        _ADVICE.get(objection.reason, Edit("then correct the rule", route)),
-        quotes=(_quote(objection),),
-    )
+    sentence = f"the {_name(cluster, parent)} rejects {what}"
+    advice = _ADVICE.get(objection.reason, Edit("then correct the rule", route))
+    return cluster.blame(CauseKind.ROUTE, route, sentence, advice)
 
 
 def _gateway_fault(

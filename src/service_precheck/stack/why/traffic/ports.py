@@ -124,9 +124,8 @@ def _too_wide(cluster: Cluster, service: Service, workload: Object, port: int | 
         f"the service {cluster.called(service)} also selects the pods of {workload.name}, "
         f"which have no port {port}"
     )
-    command = cluster.command(service.namespace, "get pods --show-labels")
     advice = f"then add a label to the selector; if these pods do listen on {port}, declare it"
-    return Diagnosis(CauseKind.SELECTOR, sentence, (service.reference,), command, advice)
+    return cluster.blame(CauseKind.SELECTOR, service, sentence, advice, "get pods --show-labels")
 
 
 def _listed_ports(ports: Mapping[int, str]) -> str:

@@ -4,6 +4,7 @@
 """
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from service_precheck.core.text import counted
 from service_precheck.stack.model.names.hosts import Place
@@ -127,10 +128,9 @@ def _selects_old_revision(cluster: Cluster, service: Service, server: Workload) 
 
 def _old_revision(cluster: Cluster, service: Service, server: Workload) -> Diagnosis:
     sentence = f"the service {cluster.called(service)} selects a revision that has no pods"
-    command = cluster.command(service.namespace, "get pods --show-labels")
     label = server.traits.revision_label
     advice = f"then remove {label} from its selector, or name it in the strategy of {server}"
-    return Diagnosis(CauseKind.SELECTOR, sentence, (service.reference,), command, advice)
+    return cluster.blame(CauseKind.SELECTOR, service, sentence, advice, "get pods --show-labels")
 
 
 def _diagnose(cluster: Cluster, fault: Fault, client: Object) -> Diagnosis:
@@ -168,17 +168,9 @@ def _no_pods(cluster: Cluster, service: Service) -> Diagnosis:
     if near := cluster.meant_by(service):
         sentence += f" (the pods of {near.name} have {labels_for(service, near)})"
         advice = "then correct the selector"
-    command = cluster.command(service.namespace, "get pods --show-labels")
+    cause = cluster.blame(CauseKind.SELECTOR, service, sentence, advice, "get pods --show-labels")
     missing_in = "" if near else service.namespace
-    return Diagnosis(
-        CauseKind.SELECTOR,
-        sentence,
-        (service.reference,),
-        command,
-        advice,
-        missing_in=missing_in,
-        products=(service.reference,),
-    )
+    return replace(cause, missing_in=missing_in, products=(service.reference,))
 
 
 def _no_such_pod(cluster: Cluster, fault: NoSuchPod, waiter: Object) -> Diagnosis:
@@ -223,9 +215,7 @@ def _old_subdomain(cluster: Cluster, fault: OldSubdomain) -> Diagnosis:
 
 def outdated(cluster: Cluster, pod: Pod, state: str, what: str) -> Diagnosis:
     """Return the cause that only the replacement of a pod gets the new `what` of its workload."""
-    command = cluster.command(pod.namespace, f"describe pod {pod.name}")
     delete = cluster.command(pod.namespace, f"delete pod {pod.name}")
     advice = f"then run {delete} so that its replacement gets the new {what}"
-    return Diagnosis(
-        CauseKind.OUTDATED, f"{cluster.called(pod)} {state}", (pod.reference,), command, advice
-    )
+    sentence = f"{cluster.called(pod)} {state}"
+    return cluster.blame(CauseKind.OUTDATED, pod, sentence, advice, f"describe pod {pod.name}")

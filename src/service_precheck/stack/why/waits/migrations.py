@@ -72,9 +72,8 @@ def _despite_success(waiter: LiveWaiter, step: Step, job: Workload) -> Diagnosis
             return hook
     age = cluster.since(job.status.completion_time)
     sentence = f"{step.target} lacks a migration, although {name} succeeded {age} ago"
-    command = cluster.command(job.namespace, f"logs {job}")
     advice = f"then run it with the version and the database of {waiter.name}"
-    return Diagnosis(CauseKind.DEPENDENCY, sentence, (job.reference,), command, advice)
+    return cluster.blame(CauseKind.DEPENDENCY, job, sentence, advice, f"logs {job}")
 
 
 def _without_job(waiter: LiveWaiter, step: Step) -> Diagnosis:

@@ -1,5 +1,7 @@
 """Find out why a workload's controller does not create the pods that it should."""
 
+from dataclasses import replace
+
 from service_precheck.stack.model.api.workloads import WorkloadStatus
 from service_precheck.stack.model.objects.workloads import Inactivity, Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
@@ -56,7 +58,9 @@ def _status_step(cluster: Cluster, workload: Workload, subject: Subject) -> Step
     progress = workload.condition("Progressing")
     if progress.is_false:
         quotes = (quote_message(progress.message),)
-        return Step(subject, "has too few pods", _stuck(cluster, workload), quotes)
+        sentence = f"the rollout of {cluster.called(workload)} is stuck"
+        cause = cluster.blame(CauseKind.UNKNOWN, workload, sentence)
+        return Step(subject, "has too few pods", cause, quotes)
     if _is_ignored(cluster, workload):
         words = f"has had no status for {cluster.since(workload.created)}"
         return Step(subject, words, _no_controller(cluster, workload))
@@ -81,15 +85,14 @@ def switched_off(cluster: Cluster, workload: Workload, state: Inactivity) -> Dia
     """Return the cause that somebody has scaled down, suspended or paused a workload."""
     if state is Inactivity.SUSPENDED and workload.queue:
         sentence = f"{cluster.called(workload)} waits for its turn in Kueue"
-        return Diagnosis(CauseKind.STARTING, sentence, (), cluster.describe_command(workload))
+        return cluster.blame(CauseKind.STARTING, workload, sentence)
     sentence = f"{cluster.called(workload)} {state}"
     if is_job(workload):
         sentence = f"the job {sentence}"
     start = cluster.command(workload.namespace, _way_to_start(workload, state))
     advice = f"unless somebody has stopped it on purpose, run {start}"
-    command = cluster.describe_command(workload)
-    objects = (workload.reference,)
-    cause = Diagnosis(CauseKind.OFF, sentence, objects, command, advice, products=objects)
+    cause = cluster.blame(CauseKind.OFF, workload, sentence, advice)
+    cause = replace(cause, products=cause.objects)
     # A queue or a person may resume the others at any time.
     return cause.with_reason(Reason.SCALED_TO_ZERO) if state is Inactivity.SCALED_TO_ZERO else cause
 
@@ -108,15 +111,10 @@ def _way_to_start(workload: Workload, state: Inactivity) -> str:
 
 def _fits_no_node(cluster: Cluster, workload: Workload) -> Diagnosis:
     sentence = f"no node fits {cluster.called(workload)}"
-    command = cluster.command(workload.namespace, f"get {workload} -o yaml")
     advice = "then compare its nodeSelector, affinity and tolerations with the nodes"
-    return Diagnosis(CauseKind.SCHEDULING, sentence, (workload.reference,), command, advice)
-
-
-def _stuck(cluster: Cluster, workload: Workload) -> Diagnosis:
-    sentence = f"the rollout of {cluster.called(workload)} is stuck"
-    command = cluster.describe_command(workload)
-    return Diagnosis(CauseKind.UNKNOWN, sentence, (workload.reference,), command)
+    return cluster.blame(
+        CauseKind.SCHEDULING, workload, sentence, advice, f"get {workload} -o yaml"
+    )
 
 
 def _under_way(cluster: Cluster, workload: Workload) -> Diagnosis:
@@ -124,4 +122,4 @@ def _under_way(cluster: Cluster, workload: Workload) -> Diagnosis:
     sentence = f"{name} is starting"
     if cluster.count_ready(workload):
         sentence = f"the rollout of {name} is still in progress"
-    return Diagnosis(CauseKind.STARTING, sentence, (), cluster.describe_command(workload))
+    return cluster.blame(CauseKind.STARTING, workload, sentence)

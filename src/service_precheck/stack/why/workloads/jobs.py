@@ -30,7 +30,6 @@ class JobAttempts:
         self._cluster = cluster
         self._job = job
         self._pods = pods
-        self._name = f"the job {cluster.called(job)}"
         self._end = _final_failure(job)
         self._containers: list[LiveContainer] = []
         for pod in pods:
@@ -120,9 +119,8 @@ class JobAttempts:
         return replace(crash, to=cause)
 
     def _cause(self, state: str, advice: str = "") -> Diagnosis:
-        command = self._cluster.describe_command(self._job)
-        sentence = f"{self._name} {state}"
-        cause = Diagnosis(CauseKind.JOB, sentence, (self._job.reference,), command, advice)
+        sentence = f"the job {self._cluster.called(self._job)} {state}"
+        cause = self._cluster.blame(CauseKind.JOB, self._job, sentence, advice)
         return cause.with_reason(Reason.FAILED_JOB) if self._end else cause
 
 

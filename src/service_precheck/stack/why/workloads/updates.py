@@ -62,10 +62,7 @@ def _failure(
     reason: Reason = Reason.OTHER,
 ) -> Step:
     sentence = f"{cluster.called(workload)} {state}"
-    command = cluster.describe_command(workload)
-    cause = Diagnosis(
-        CauseKind.ROLLOUT, sentence, (workload.reference,), command, advice, reason=reason
-    )
+    cause = cluster.blame(CauseKind.ROLLOUT, workload, sentence, advice).with_reason(reason)
     words = state
     if _has_stable_pod(cluster, workload):
         words += ", and still runs its stable version"
@@ -85,7 +82,7 @@ def awaiting_promotion(cluster: Cluster, workload: Workload) -> Step:
         resume = cluster.command(workload.namespace, workload.traits.resume.format(workload.name))
         advice = f"if the pause has no duration and the new version works, run {resume}"
     sentence = f"the update of {cluster.called(workload)} is paused"
-    cause = Diagnosis(CauseKind.STARTING, sentence, (), cluster.describe_command(workload), advice)
+    cause = cluster.blame(CauseKind.STARTING, workload, sentence, advice)
     reasons = tuple(pause.reason for pause in workload.status.pause_conditions)
     return Step(Subject(workload), "is waiting to be promoted", cause, reasons)
 
