@@ -75,8 +75,7 @@ class Releases:
         if source is None:
             return []
         if source.kind == "helmchart" and (chart := self.source(source)):
-            written = chart.spec.source_ref
-            return [source, source_reference(written.kind, source.namespace, written.name)]
+            return [source, source_of(chart)]
         _, _, name = release.status.helm_chart.partition("/")
         if name:
             return [source_reference("HelmChart", source.namespace, name), source]
@@ -85,19 +84,17 @@ class Releases:
     def is_current(self, release: Release) -> bool:
         """Return True if a release is ready, with its latest spec and its source's revision."""
         applied = release.status.last_applied_revision
-        latest = self._latest_revision(release)
+        source = self.source(next(iter(self.sources(release)), None))
+        latest = source.artifact.revision if source else ""
         if applied and latest and applied != latest:
             return False
         return release.is_ready
 
-    def _latest_revision(self, release: Release) -> str | None:
-        sources = self.sources(release)
-        if not sources:
-            return None
-        source = self.source(sources[0])
-        if source is None or source.status.artifact is None:
-            return None
-        return source.status.artifact.revision
+
+def source_of(chart: FluxSource) -> Reference:
+    """Return the repository or the bucket that a HelmChart comes from."""
+    written = chart.spec.source_ref
+    return source_reference(written.kind, chart.namespace, written.name)
 
 
 def children(release: Release) -> list[Reference]:

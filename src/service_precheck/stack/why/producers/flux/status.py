@@ -58,7 +58,7 @@ def in_progress(cluster: Cluster, resource: FluxObject) -> Step:
         return report(
             cluster, resource, CauseKind.FLUX, "has failed, and is retrying", *messages[:1]
         )
-    message = _message(resource, "Reconciling")
+    message = resource.condition("Reconciling").message or resource.condition("Ready").message
     return report(cluster, resource, CauseKind.STARTING, "is being reconciled", message)
 
 
@@ -83,8 +83,8 @@ def _last_change(cluster: Cluster, resource: FluxObject) -> float:
     times = [resource.created]
     if isinstance(resource, Release):
         for source in map(cluster.releases.source, cluster.releases.sources(resource)):
-            if source and source.status.artifact:
-                times.append(source.status.artifact.last_update_time)
+            if source:
+                times.append(source.artifact.last_update_time)
     return max(times)
 
 
@@ -95,18 +95,10 @@ def source_problem(cluster: Cluster, source: FluxSource) -> Step | None:
         return None
     ready = source.condition("Ready")
     if ready.is_false or source.condition("FetchFailed").is_present:
-        message = _message(source, "FetchFailed")
+        message = source.condition("FetchFailed").message or ready.message
         return report(cluster, source, CauseKind.FLUX, "cannot be fetched", message)
     if source.status.artifact or source.is_ready:
         return None
     if ready.is_present:
         return in_progress(cluster, source)
     return unreconciled(cluster, source)
-
-
-def _message(resource: FluxObject, condition: str) -> str:
-    """Return the message of a condition, or else that of Ready."""
-    message = resource.condition(condition).message
-    if message:
-        return message
-    return resource.condition("Ready").message

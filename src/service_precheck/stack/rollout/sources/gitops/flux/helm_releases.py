@@ -24,7 +24,7 @@ from service_precheck.stack.rollout.sources.gitops.trace import Trace
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.fetching.containers import controller_kind
-from service_precheck.stack.why.fetching.releases import destinations
+from service_precheck.stack.why.fetching.releases import destinations, source_of
 from service_precheck.stack.why.fetching.requests import only
 
 from .holds import command, failed, missing, unattempted
@@ -50,10 +50,8 @@ def chart_of(release: Release) -> Reference | None:
 
 def origin_of(chart: FluxSource) -> Reference | None:
     """Return the repository or the bucket with the files of a HelmChart."""
-    written = chart.spec.source_ref
-    if written.kind in ("", "HelmRepository"):
-        return None
-    return source_reference(written.kind, chart.namespace, written.name)
+    origin = source_of(chart)
+    return None if origin.kind in ("", "helmrepository") else origin
 
 
 def follow_helm(trace: Trace, sources: Sources, release: Release) -> bool:
@@ -95,9 +93,8 @@ def _chart_hold(trace: Trace, sources: Sources, chart: FluxSource) -> Hold | Non
 
 def _until_next_index(trace: Trace, chart: FluxSource, hold: Hold) -> Hold:
     """Return a hold that does not stop the command while the next poll may find a new version."""
-    written = chart.spec.source_ref
-    name = source_reference(written.kind, chart.namespace, written.name)
-    if written.kind != "HelmRepository" or trace.objects.is_forbidden(name):
+    name = source_of(chart)
+    if name.kind != "helmrepository" or trace.objects.is_forbidden(name):
         return hold
     index = trace.objects.get(FluxSource, name)
     if index is None or index.spec.type == "oci" or hold.reason is not Reason.FAILED_SYNC:
