@@ -4,7 +4,6 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from itertools import groupby
-from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.secret_names import LABEL
@@ -141,12 +140,22 @@ def _without_hidden_secrets(lines: list[str]) -> Iterator[str]:
 
 def readable(line: str) -> str:
     """Return `LEVEL: MESSAGE: ERROR` for a line in JSON or logfmt, and any other line as it is."""
-    record = _record_in(line)
-    if record is None:
+    try:
+        fields = dict(_fields(line.strip()))
+    except ValueError, RecursionError:
         return line
-    message, error = _in_one_line(record.message), _in_one_line(record.error)
-    parts = (record.level, message, "" if error in message else error)
-    return ": ".join(filter(None, parts))
+    level = _first(fields, _LEVELS)
+    if isinstance(number := fields.get("level"), int) and not level:
+        level = _LEVEL_NAMES.get(number, "")
+    message = _first(fields, _MESSAGES)
+    if level and not message:
+        # This is structlog's name. In a line without a level, it may mean anything.
+        message = _first(fields, ("event",))
+    error = _first(fields, _ERRORS)
+    if not message and not error:
+        return line
+    message, error = _in_one_line(message), _in_one_line(error)
+    return ": ".join(filter(None, (level, message, "" if error in message else error)))
 
 
 def _in_one_line(value: str) -> str:
@@ -267,31 +276,6 @@ def _messages(log: str) -> list[str]:
         lines = without_frames
     newest_first = list(dict.fromkeys(reversed(_last_rounds(lines))))
     return [line.strip() for line in reversed(newest_first[:_LAST])]
-
-
-class Record(NamedTuple):
-    """The parts of a line that a reader needs. Each may be "", or have several lines."""
-
-    level: str
-    message: str
-    error: str
-
-
-def _record_in(line: str) -> Record | None:
-    """Read a line in JSON or logfmt. Return None for another format, or without a message."""
-    try:
-        fields = dict(_fields(line.strip()))
-    except ValueError, RecursionError:
-        return None
-    level = _first(fields, _LEVELS)
-    if isinstance(number := fields.get("level"), int) and not level:
-        level = _LEVEL_NAMES.get(number, "")
-    message = _first(fields, _MESSAGES)
-    if level and not message:
-        # This is structlog's name. In a line without a level, it may mean anything.
-        message = _first(fields, ("event",))
-    error = _first(fields, _ERRORS)
-    return Record(level, message, error) if message or error else None
 
 
 def _fields(line: str) -> Iterator[tuple[str, object]]:
