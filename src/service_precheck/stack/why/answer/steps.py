@@ -195,11 +195,6 @@ class Step:
         return f"{self.text}; {self.caption}" if self.caption and self.quotes else self.text
 
 
-def are_only_slow(steps: list[Step]) -> bool:
-    """Return True if all these steps lead to something that only takes time."""
-    return all(step.kind is CauseKind.STARTING for step in steps)
-
-
 def editable(resource: Named) -> str:
     """Return the name of an object in advice to change it, or to change its pod template.
 

@@ -203,10 +203,7 @@ class Cluster:
 
     def count_ready(self, workload: Workload) -> int:
         """Return how many pods of a workload are ready."""
-        return len(self._ready_among(self.stack.pods_of(workload)))
-
-    def _ready_among(self, pods: list[Pod]) -> list[Pod]:
-        return list(filter(self.is_ready, pods))
+        return sum(map(self.is_ready, self.stack.pods_of(workload)))
 
     def current_pods(self, workload: Workload) -> list[Pod]:
         """Return a workload's active pods, without old ones if enough new ones are ready."""
@@ -217,7 +214,7 @@ class Cluster:
         # The youngest pod may only replace an old one.
         if workload.newest_revision not in (None, new[0].revision):
             return active
-        if len(self._ready_among(new)) < workload.replicas:
+        if sum(map(self.is_ready, new)) < workload.replicas:
             return active
         needed = (new[0].revision, workload.status.stable_revision)
         return [pod for pod in active if pod.revision in needed]

@@ -6,7 +6,6 @@ the search starts again. So a search needs only a few rounds, however many workl
 """
 
 from collections import defaultdict
-from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import islice
 
@@ -44,14 +43,10 @@ class Replies:
             if purpose == READY_CLIENTS or len(requests) <= SPARE_LOGS:
                 wanted |= dict.fromkeys(islice(requests, SPARE_LOGS))
         new = [request for request in wanted if request not in self.known]
-        self._run(new)
+        with ThreadPoolExecutor(AT_ONCE) as pool:
+            self.known.update(zip(new, pool.map(self._source.send, new), strict=True))
         return bool(new)
 
     def count_left_out(self) -> int:
         """Return the number of spare requests beyond the limit."""
         return len(set[Request]().union(*self._spare.values()).difference(self.known))
-
-    def _run(self, requests: Sequence[Request]) -> None:
-        """Make some requests now, several at a time."""
-        with ThreadPoolExecutor(AT_ONCE) as pool:
-            self.known.update(zip(requests, pool.map(self._source.send, requests), strict=True))

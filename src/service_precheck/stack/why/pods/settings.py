@@ -74,6 +74,4 @@ def restart_advice(cluster: Cluster, users: list[Workload]) -> str:
 
 def way_to_restart(cluster: Cluster, workload: Workload) -> str:
     """Return the command or the advice that gives a workload new pods."""
-    if workload.traits.restart:
-        return cluster.restart_command(workload)
-    return f"recreate {workload}"
+    return cluster.restart_command(workload) or f"recreate {workload}"

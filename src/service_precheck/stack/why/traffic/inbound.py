@@ -2,6 +2,7 @@
 
 from itertools import chain
 
+from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.secret_producers import Certificate
 from service_precheck.stack.model.objects.routers import Ingress
@@ -75,7 +76,7 @@ def port_steps(cluster: Cluster, service: Service) -> list[Step]:
 
 
 def _blockers_by_port(cluster: Cluster, service: Service) -> list[Blockers]:
-    host = services.host_of(service)
+    host = Place(service.name, service.namespace).host
     if not service.ports:
         return [services.blockers(cluster, service, host)]
     return [services.blockers(cluster, service, host, port) for port in service.ports]

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from service_precheck.core.text import counted
-from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.pods import Pod
@@ -41,11 +40,6 @@ from .missing import broken_alias, no_service
 from .ports import dead_end_cause, no_port, stray_pods, wrong_port
 
 
-def host_of(service: Service) -> str:
-    """Return the name that means a Service in every namespace."""
-    return Place(service.name, service.namespace).host
-
-
 def blockers(
     cluster: Cluster, client: Object, host: str, port: int | str | None = None
 ) -> Blockers:
@@ -61,7 +55,9 @@ def blockers(
             # A pod that does not exist yet may get the port from an injected sidecar.
             if unready := blockers(cluster, client, host):
                 return unready
-    return [_diagnose(cluster, destination, client)]
+    cause = _cause_for(cluster, destination, client)
+    reason = Reason.MISSING if cause.kind is CauseKind.MISSING else Reason.WRONG_ROUTE
+    return [cause.with_reason(reason)]
 
 
 def likely_blockers(
@@ -131,13 +127,6 @@ def _old_revision(cluster: Cluster, service: Service, server: Workload) -> Diagn
     label = server.traits.revision_label
     advice = f"then remove {label} from its selector, or name it in the strategy of {server}"
     return cluster.blame(CauseKind.SELECTOR, service, sentence, advice, "get pods --show-labels")
-
-
-def _diagnose(cluster: Cluster, fault: Fault, client: Object) -> Diagnosis:
-    cause = _cause_for(cluster, fault, client)
-    return cause.with_reason(
-        Reason.MISSING if cause.kind is CauseKind.MISSING else Reason.WRONG_ROUTE
-    )
 
 
 def _cause_for(cluster: Cluster, fault: Fault, client: Object) -> Diagnosis:

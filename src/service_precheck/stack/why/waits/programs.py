@@ -62,14 +62,11 @@ def in_command(cluster: Cluster, container: LiveContainer) -> list[Step]:
         return Dependencies(cluster, container).follow_all(targets)
     words = f"probably waits for {{}} (container {container.name})"
     steps = Dependencies(cluster, container, words).follow_all(targets)
-    if steps and _is_busy(cluster.requests.log(container)):
+    log = cluster.requests.log(container) if steps else ""
+    if log.strip() and not connection_errors(log):
+        # The program does other things than wait.
         return []
     return list(map(Step.as_guess, steps))
-
-
-def _is_busy(log: str) -> bool:
-    """Return True if a log shows that its program does other things than wait."""
-    return bool(log.strip()) and not connection_errors(log)
 
 
 def in_probe(cluster: Cluster, container: LiveContainer) -> list[Step]:

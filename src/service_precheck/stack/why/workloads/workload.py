@@ -9,7 +9,7 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
-from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, are_only_slow, is_job
+from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is_job
 from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.fetching.containers import containers_of, main_containers
 from service_precheck.stack.why.traffic.ports import not_listening
@@ -45,7 +45,7 @@ def _job_steps(cluster: Cluster, job: Workload, pod_name: str) -> list[Step]:
     if attempts.keep_failing:
         return attempts.failure_steps()
     steps = _present_steps(cluster, job, pod_name)
-    if are_only_slow(steps) and attempts.include_a_failure:
+    if attempts.include_a_failure and all(step.kind is CauseKind.STARTING for step in steps):
         return [attempts.retry_step()]
     return steps
 
