@@ -1,12 +1,10 @@
 """Find the workloads that belong to a release, from their names or labels."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from service_precheck.core.text import duration
-from service_precheck.kubernetes.kinds import built_in
 from service_precheck.stack.inputs.requests import Listing, Source
-from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.rollout.followed import reason_to_ignore
 from service_precheck.stack.rollout.keeper import end_in, job_events
@@ -14,6 +12,7 @@ from service_precheck.stack.rollout.release import Member, Release
 from service_precheck.stack.rollout.versions import absent, start_of
 from service_precheck.stack.why.fetching.containers import controller_kind
 from service_precheck.stack.why.fetching.requests import only
+from service_precheck.stack.why.pods.missing import reference_to
 
 KINDS = ("deployment", "statefulset", "daemonset", "job")
 
@@ -29,11 +28,12 @@ class Name:
 
 def named(source: Source, names: Sequence[Name], namespace: str) -> Release:
     """Return the workloads with some names. Raises UsageError."""
-    present = _in_namespaces(source, (name.namespace or namespace for name in names))
+    namespaces = dict.fromkeys(name.namespace or namespace for name in names)
+    present = [item.reference for own in namespaces for item in _listed(source, own)]
     members: list[Member] = []
     for name in names:
-        wanted = [_reference(kind, name.namespace or namespace, name.name) for kind in KINDS]
-        wanted = [reference for reference in wanted if name.kind in ("", reference.kind)]
+        kinds = [kind for kind in KINDS if name.kind in ("", kind)]
+        wanted = [reference_to(kind, name.namespace or namespace, name.name) for kind in kinds]
         found = [reference for reference in wanted if reference in present]
         last = wanted[-1]
         if not found and last.kind == "job" and end_in(source.send(job_events(last)), last):
@@ -59,17 +59,6 @@ def selected(source: Source, labels: str, namespace: str) -> Release:
             ignored[workload.reference] = reason
     members = tuple(Member(item.reference) for item in workloads if item.reference not in ignored)
     return Release(namespace, members, ignored)
-
-
-def _reference(kind: str, namespace: str, name: str) -> Reference:
-    known = built_in(kind)
-    assert known
-    return Reference(known.group, kind, namespace, name)
-
-
-def _in_namespaces(source: Source, namespaces: Iterable[str]) -> dict[Reference, Workload]:
-    lists = (_listed(source, namespace) for namespace in dict.fromkeys(namespaces))
-    return {item.reference: item for workloads in lists for item in workloads}
 
 
 def _listed(source: Source, namespace: str, labels: str = "") -> list[Workload]:

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from service_precheck.core.errors import UsageError, closest, invalid
-from service_precheck.kubernetes.kinds import built_in, split_kind
+from service_precheck.kubernetes.kinds import built_in
 from service_precheck.stack.inputs.requests import Listing
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import RELEASES, Object
@@ -22,6 +22,7 @@ from service_precheck.stack.why.fetching.requests import (
     ROUTER_KINDS,
     only,
 )
+from service_precheck.stack.why.pods.missing import reference_to
 from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.producers.argo_cd import applications_for
 from service_precheck.stack.why.producers.explainer import ProducerExplainer
@@ -125,8 +126,7 @@ def _custom(cluster: Cluster, question: _Question) -> Topic | None:
 
 def _owned_by_unseen(cluster: Cluster, word: str, name: str) -> list[Workload]:
     """Return the workloads of an operator's object that we could not read."""
-    kind, _, group = split_kind(word)
-    owner = Reference(group, kind, cluster.home, name)
+    owner = reference_to(word, cluster.home, name)
     owned = cluster.settled(lambda: operators.owned_by(cluster, owner))
     is_unreadable = cluster.requests.find(word, cluster.home) is None
     if is_unreadable and owned and all(map(cluster.is_up, owned)):

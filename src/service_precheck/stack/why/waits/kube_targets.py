@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.text import listed
-from service_precheck.kubernetes.kinds import Kind, built_in, split_kind
+from service_precheck.kubernetes.kinds import Kind, built_in
 from service_precheck.protocols.kube.options import Criterion, Spec
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.names.hosts import Place, service_of
@@ -113,8 +113,7 @@ class KubeTarget:
     def _custom_blockers(self, objects: list[Object]) -> Blockers:
         if not objects:
             # The user may be unable to read the object, but its workloads still name it.
-            kind, _, group = split_kind(self._spec.kind)
-            owner = Reference(group, kind, self._namespace, self._spec.name)
+            owner = reference_to(self._spec.kind, self._namespace, self._spec.name)
             return self._cluster.down_among(operators.owned_by(self._cluster, owner))
         if self._is_ready():
             return []
