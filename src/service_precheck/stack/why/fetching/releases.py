@@ -9,6 +9,7 @@ from service_precheck.stack.model.api.meta import Reference, plural
 from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.objects.base import RELEASES, Object
 from service_precheck.stack.model.objects.operators.releases import (
+    FluxObject,
     FluxSource,
     Release,
     source_reference,
@@ -19,6 +20,14 @@ from .requests import FLUX_KINDS, Requests, only
 FLUX_NAMESPACE = "flux-system"
 # Flux's errors name an object as `Deployment/NAMESPACE/NAME`.
 _NAMESPACE_IN_ERROR = re.compile(r"\b[A-Z]\w+/([a-z0-9-]+)/\w")
+# The names of the kinds in Flux's own command, if they differ.
+_KINDS = {
+    "GitRepository": "source git",
+    "OCIRepository": "source oci",
+    "Bucket": "source bucket",
+    "HelmChart": "source chart",
+    "HelmRepository": "source helm",
+}
 
 
 class Releases:
@@ -89,6 +98,11 @@ class Releases:
         if applied and latest and applied != latest:
             return False
         return release.is_ready
+
+
+def flux_command(verb: str, item: FluxObject) -> str:
+    """Return a command of Flux for an object."""
+    return f"flux {verb} {_KINDS.get(item.kind, item.kind.lower())} {item.name} -n {item.namespace}"
 
 
 def source_of(chart: FluxSource) -> Reference:

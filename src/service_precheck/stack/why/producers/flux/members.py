@@ -73,14 +73,7 @@ def deletion_steps(
     if not gone:
         return []
     state = f"has not restored the deleted {first_few(gone)}"
-    advice = f"then run {_restore_command(release)}"
-    return [report(cluster, release, CauseKind.MISSING, state, advice=advice)]
-
-
-def _restore_command(release: Release) -> str:
-    which = f"{release.kind.lower()} {release.name} -n {release.namespace}"
-    if release.is_suspended:
-        return f"flux resume {which}"
-    if release.kind == "HelmRelease":
-        return f"flux reconcile {which} --force"
-    return f"flux reconcile {which}"
+    command = releases.flux_command("resume" if release.is_suspended else "reconcile", release)
+    if release.kind == "HelmRelease" and not release.is_suspended:
+        command += " --force"
+    return [report(cluster, release, CauseKind.MISSING, state, advice=f"then run {command}")]

@@ -24,10 +24,10 @@ from service_precheck.stack.rollout.sources.gitops.trace import Trace
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
 from service_precheck.stack.why.fetching.containers import controller_kind
-from service_precheck.stack.why.fetching.releases import destinations, source_of
+from service_precheck.stack.why.fetching.releases import destinations, flux_command, source_of
 from service_precheck.stack.why.fetching.requests import only
 
-from .holds import command, failed, missing, unattempted
+from .holds import failed, missing, unattempted
 from .inputs import changed_input
 from .sources import Sources, unfetched
 
@@ -100,7 +100,7 @@ def _until_next_index(trace: Trace, chart: FluxSource, hold: Hold) -> Hold:
     if index is None or index.spec.type == "oci" or hold.reason is not Reason.FAILED_SYNC:
         return hold
     is_due = trace.now < chart.last_applied + index.interval < trace.deadline
-    advice = f"if the version is new, run {command('reconcile', index)}"
+    advice = f"if the version is new, run {flux_command('reconcile', index)}"
     return replace(hold, advice=advice, reason=Reason.OTHER if is_due else hold.reason)
 
 

@@ -8,27 +8,14 @@ from service_precheck.stack.rollout.holds import Hold
 from service_precheck.stack.rollout.sources.gitops.errors import reason_for
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
+from service_precheck.stack.why.fetching.releases import flux_command
 from service_precheck.stack.why.producers.flux.status import failure_of
-
-# The names of the kinds in Flux's own command, if they differ.
-_KINDS = {
-    "GitRepository": "source git",
-    "OCIRepository": "source oci",
-    "Bucket": "source bucket",
-    "HelmChart": "source chart",
-    "HelmRepository": "source helm",
-}
-
-
-def command(verb: str, item: FluxObject) -> str:
-    """Return a command of Flux for an object."""
-    return f"flux {verb} {_KINDS.get(item.kind, item.kind.lower())} {item.name} -n {item.namespace}"
 
 
 def suspended(item: FluxObject) -> Hold:
     """Return the hold of a suspended object."""
     advice = (
-        f"unless somebody has stopped it on purpose, run {command('resume', item)}; "
+        f"unless somebody has stopped it on purpose, run {flux_command('resume', item)}; "
         "to follow only a part, name it, as in precheck rollout kustomization/NAME --revision HEAD"
     )
     return Hold(item, "is suspended", (), advice, CauseKind.OFF, Reason.SUSPENDED)

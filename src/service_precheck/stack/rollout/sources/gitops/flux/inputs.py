@@ -10,9 +10,8 @@ from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.rollout.holds import Hold
 from service_precheck.stack.rollout.sources.gitops.trace import Trace
+from service_precheck.stack.why.fetching.releases import flux_command
 from service_precheck.stack.why.fetching.requests import only
-
-from .holds import command
 
 
 def changed_input(trace: Trace, release: Release) -> tuple[float, Hold | None]:
@@ -20,7 +19,9 @@ def changed_input(trace: Trace, release: Release) -> tuple[float, Hold | None]:
     times = {item: _changed_at(trace, release, item) for item in release.inputs}
     hold = None
     if item := next((item for item in times if times[item] > release.attempt_began), None):
-        advice = f"it waits for its interval; to go on now, run {command('reconcile', release)}"
+        advice = (
+            f"it waits for its interval; to go on now, run {flux_command('reconcile', release)}"
+        )
         hold = Hold(release, f"has not read the changed {item} yet", advice=advice)
     return max(times.values(), default=0), hold
 

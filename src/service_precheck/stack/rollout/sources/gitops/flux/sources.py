@@ -9,8 +9,9 @@ from service_precheck.stack.rollout.sources.gitops.commit import Tip
 from service_precheck.stack.rollout.sources.gitops.trace import Trace
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.outlook import Reason
+from service_precheck.stack.why.fetching.releases import flux_command
 
-from .holds import command, suspended
+from .holds import suspended
 
 # Flux writes `main@sha1:HASH`. The annotation of an image may also be `main/HASH`, or only a hash.
 _ORIGIN = re.compile(r"(?:(.*)[@/])?(?:sha\d+:)?(\w*)")
@@ -51,7 +52,7 @@ class Sources:
         if source.condition("Ready").is_false:
             # An outage of the Git server is not a fault of the commit.
             return _failed(source, Reason.OTHER)
-        words, advice = self._commit.explain_absence(tip, command("reconcile", source))
+        words, advice = self._commit.explain_absence(tip, flux_command("reconcile", source))
         return Hold(source, words, advice=advice)
 
 
