@@ -21,6 +21,9 @@ nav:
       - services/others.md
   - Reference:
       - reference/targets.md
+      - reference/auto.md
+      - reference/migrations.md
+      - reference/monitor.md
       - reference/commands.md
       - reference/library.md
       - reference/stability.md

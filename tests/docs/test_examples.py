@@ -23,6 +23,7 @@ from service_precheck.cli.sources import Request
 from service_precheck.core.project import DEFAULT_IMAGE
 from service_precheck.targets.common_options import ON_LOST
 from service_precheck.targets.groups import leaves
+from tests.examples.pages import PAGES
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples"
@@ -270,6 +271,14 @@ def test_gitlab_lint_job(stack: str, status: int, tmp_path: Path) -> None:
     shell = ["/bin/sh", "-c", f"cd {tmp_path} && PATH={Path(PIP[0]).parent} && {lint}"]
     done = run(command=shell)
     assert (done.status, done.stderr) == (status, "")
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: f"{page.parent.name}-{page.stem}")
+def test_examples_fit_a_terminal(page: Path) -> None:
+    """No line of code has more than 80 columns, except the webhook's, which cannot be broken."""
+    text = page.read_text().partition("## An admission webhook")[0]
+    code = "".join(re.findall(r"(?ms)^```\w+\n(.*?)^```$", text))
+    assert [line for line in code.splitlines() if len(line) > 80] == []
 
 
 # These modules use every file in a folder, without naming each.

@@ -293,7 +293,7 @@ def test_prometheus_client() -> None:
 
 def after(mark: str) -> str:
     """Return the block that follows a comment in the documentation."""
-    page = (ROOT / "docs/guides/monitor.md").read_text()
+    page = (ROOT / "docs/reference/monitor.md").read_text()
     return page.partition(f"<!-- {mark} -->\n")[2].partition("\n\n")[0]
 
 

@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import tempfile
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ from harness.guides import DOCS, blocks
 from harness.ports import free_port
 from harness.process import PIP, Gate
 from harness.protocols.postgresql.server import hand_over, program, unprivileged
+from tests.examples.console import COLUMNS, ROWS, is_shown, wait_for_table
 
 
 @pytest.mark.smoke
@@ -23,7 +25,7 @@ def test_tutorial() -> None:
     env = {"PATH": ":".join(map(str, folders))}
     with (
         tempfile.TemporaryDirectory() as folder,
-        Gate("-ec", first_terminal, command=["sh"], env=env) as gate,
+        Gate("-ec", first_terminal, command=["sh"], env=env, tty=(COLUMNS, ROWS)) as gate,
     ):
         hand_over(Path(folder))
 
@@ -31,10 +33,10 @@ def test_tutorial() -> None:
             words = [*unprivileged(), "sh", "-ec", script]
             subprocess.run(words, cwd=folder, env=env, stdout=subprocess.DEVNULL, check=True)
 
-        *causes, result = map(str.strip, blocks(page, "text"))
+        *rows, result = map(str.strip, blocks(page, "text"))
         try:
-            for cause, step in zip(causes, steps, strict=True):
-                gate.wait_output(cause)
+            for row, step in zip(rows, steps, strict=True):
+                wait_for_table(gate, partial(is_shown, shown=f"...\n{row}\n..."))
                 second_terminal(step)
             done = gate.wait()
         finally:

@@ -12,7 +12,7 @@ from tests.migrations.real.projects import AlembicProject, MigratingProject
 
 pytestmark = pytest.mark.timeout(400)
 
-TARGETS = dict(re.findall(r"(?m)^\| (.+?) \| .+ \| `(env\(.+)` \|$", guide("migrations")))
+OPTIONS = dict(re.findall(r"(?m)^\| (.+?) \| .+ \| `(#.+)` \|$", guide("migrations")))
 PROJECTS = {getattr(kind, "name", ""): kind for kind in MigratingProject.__subclasses__()}
 # A project writes the guide's migration for the number 42, or for one of these.
 NUMBERS = {"Prisma": 31, "Rails": 20260131120000}
@@ -20,10 +20,10 @@ NUMBERS = {"Prisma": 31, "Rails": 20260131120000}
 
 def pod(tool: str, database: ShopDatabase) -> Gate:
     """Return the gate with the guide's target for a tool. A `with` block starts it."""
-    return Gate(TARGETS[tool], env={"DATABASE_URL": database.target})
+    return Gate(f"env(DATABASE_URL){OPTIONS[tool]}", env={"DATABASE_URL": database.target})
 
 
-@pytest.mark.parametrize("tool", [tool for tool in TARGETS if tool != "any tool"])
+@pytest.mark.parametrize("tool", [tool for tool in OPTIONS if tool != "any tool"])
 def test_the_target_of_each_tool(tool: str, database: ShopDatabase, tmp_path: Path) -> None:
     """The gate waits for an empty database, opens after the migration, and after a later one."""
     project = PROJECTS[tool.lower()](tmp_path, database)
