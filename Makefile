@@ -208,7 +208,7 @@ bench-local: dist/image.stamp
 	$(BIN)/python -m bench $(ARGS)
 
 bench-cluster: dist/image.stamp
-	$(SERVERS) base cluster
+	$(SERVERS) base cluster nelm
 	$(BIN)/python -m bench.cluster $(ARGS)
 
 bench-unknown:

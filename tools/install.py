@@ -92,6 +92,10 @@ def cluster() -> None:
     hadoop.install()
 
 
+def nelm() -> None:
+    golang.nelm()
+
+
 def operator() -> None:
     cluster()
     cloudnative_pg.install()
@@ -130,6 +134,7 @@ SETS = {
     "services": services,
     "rust": rust.sqlx,
     "cluster": cluster,
+    "nelm": nelm,
     "operator": operator,
     "policy": policy,
     "docker": docker,

@@ -1,7 +1,8 @@
 """What does `precheck rollout -- helm upgrade` add to Helm 4's `--rollback-on-failure`?
 
 Each upgrade runs once with and once without it, in namespaces of their own, with Helm's default
-timeout. The broken ones run side by side. The healthy ones take turns, so that no load delays them.
+timeout. Alone, Helm gets a progress deadline of a minute. The broken upgrades run side by side. The
+healthy ones take turns, so that no load delays them.
 """
 
 import json
@@ -16,10 +17,11 @@ from pathlib import Path
 from bench.competitors import Programs
 from bench.launch import Failed
 from bench.results import Goal, Row
-from harness.cluster.charts import BROKEN, Done, Pipeline, shop
+from harness.cluster.charts import BROKEN, Done, Pipeline, shop, with_deadline
 from harness.cluster.helpers import Cluster, Namespace, Object
 
 from .environment import running_cluster
+from .rollout import EARLY_SECONDS
 
 OURS, HELM = "precheck rollout -- helm", "helm --rollback-on-failure"
 STAGGER_SECONDS = 4
@@ -49,6 +51,11 @@ def measure(_programs: Programs, *, quick: bool) -> Iterator[Row]:
     times = {name: [own[at].seconds for at in noticed] for name, own in ends.items()}
     none = Goal(0, figure="max")
     yield Row("helm/stop", "s", times, Goal(0.5, HELM))
+    late = {
+        name: [not end.status or end.seconds > EARLY_SECONDS for end in own]
+        for name, own in ends.items()
+    }
+    yield Row("helm/late", "upgrades", late, none)
     accepted = {name: [float(not end.status) for end in own] for name, own in ends.items()}
     yield Row("helm/accepted", "upgrades", accepted, none)
     unnamed = [float(causes(end) != [kind]) for end, kind in zip(ends[OURS], kinds, strict=True)]
@@ -76,10 +83,10 @@ def trial(cluster: Cluster, objects: list[Object], name: str) -> Done:
 
 def upgrade(pipeline: Pipeline, objects: list[Object], name: str) -> Done:
     """Run one of the two commands. Show its log."""
-    words = (
-        pipeline.followed(objects, "--output=json") if name == OURS else pipeline.upgrade(objects)
-    )
-    done = pipeline.run(words)
+    if name == OURS:
+        done = pipeline.run(pipeline.followed(objects, "--output=json"))
+    else:
+        done = pipeline.run(pipeline.upgrade(with_deadline(objects)))
     print(
         f"{name}: status {done.status} after {done.seconds:.1f} s\n{done.stderr}", file=sys.stderr
     )

@@ -1,18 +1,19 @@
-"""When do `precheck rollout` and `kubectl rollout status` end, and are they right?
+"""When do `precheck rollout` and its competitors end, and are they right?
 
-Both follow the same release at the same time, with a timeout of ten minutes. All releases run side
-by side, and begin a few seconds apart.
+All releases run side by side, and begin a few seconds apart. A command that only follows a release
+shares it with others. Helm and nelm deploy it themselves, so each gets a new cluster.
 """
 
 import json
 import os
 import subprocess
 import sys
+import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
 from bench.competitors import Programs
 from bench.results import Goal, Row
@@ -21,108 +22,120 @@ from harness.cluster.helpers import Cluster, Namespace
 from harness.cluster.releases import BROKEN, HEALTHY, HEALTHY_BLIND, IDLE, Release
 from harness.process import CLI
 
+from .deployers import Deployer, End
 from .environment import running_cluster
 
-OURS, KUBECTL = "precheck rollout", "kubectl rollout status"
-STAGGER_SECONDS = 6
+OURS, SHORT_GRACE, KUBECTL = "precheck rollout", "precheck rollout --grace 20s", "kubectl"
+STAGGER_SECONDS = 5
 EARLY_SECONDS = 150
+# Helm's default. The slowest healthy release needs about three minutes.
+TIMEOUT_SECONDS = 300
+# The commands for a release, by their names in the table.
+Commands = dict[str, Callable[[], End]]
+Round = Callable[[Namespace, Release, Deployer], Commands]
 
 
-class End(NamedTuple):
-    """How a command has ended. `names_cause` is True if it has named exactly the right causes."""
+def followers(namespace: Namespace, release: Release, deployer: Deployer) -> Commands:
+    """Apply the release as it is, and return the commands that follow it."""
+    user = User.viewer(namespace, everywhere=False)
+    namespace.apply(*release.objects)
+    return {
+        OURS: partial(follow, user, release),
+        SHORT_GRACE: partial(follow, user, release, "--grace=20s"),
+        KUBECTL: deployer.kubectl,
+    }
 
-    seconds: float
-    has_failed: bool
-    names_cause: bool = False
+
+def helm(_namespace: Namespace, _release: Release, deployer: Deployer) -> Commands:
+    """Return Helm, and a kubectl that follows the same objects."""
+    return {
+        "kubectl, deadline 60 s": partial(deployer.kubectl, follows_helm=True),
+        "Helm 4, deadline 60 s": deployer.helm,
+    }
+
+
+def nelm(_namespace: Namespace, _release: Release, deployer: Deployer) -> Commands:
+    """Return werf's nelm."""
+    return {"nelm": deployer.nelm}
 
 
 def measure(_programs: Programs, *, quick: bool) -> Iterator[Row]:
-    """Yield the times and the verdicts. A quick run has a timeout of four minutes."""
-    releases = (*BROKEN, *HEALTHY_BLIND, *HEALTHY)
-    with running_cluster() as cluster, ThreadPoolExecutor(len(releases)) as pool:
-        trials = []
-        for release in releases:
-            trials.append(pool.submit(trial, cluster, release, 240 if quick else 600))
-            time.sleep(STAGGER_SECONDS)
-        ends = {release.name: t.result() for release, t in zip(releases, trials, strict=True)}
-        requests, cpu_time = idle_minute(cluster)
+    """Yield the times and the verdicts. A quick run has only every fourth release."""
+    step = 4 if quick else 1
+    groups = {"broken": BROKEN[::step], "blind": HEALTHY_BLIND[::step], "healthy": HEALTHY[::step]}
+    releases = [release for group in groups.values() for release in group]
+    ends: dict[str, dict[str, End]] = {}
+    for commands in (followers, helm, nelm):
+        with running_cluster() as cluster, ThreadPoolExecutor(len(releases)) as pool:
+            trials = {}
+            for release in releases:
+                trials[release.name] = pool.submit(trial, cluster, release, commands)
+                time.sleep(STAGGER_SECONDS)
+            for title, future in trials.items():
+                for name, end in future.result().items():
+                    ends.setdefault(name, {})[title] = end
+            if commands is followers:
+                requests, cpu_time = idle_minute(cluster)
 
-    def samples(chosen: tuple[Release, ...]) -> dict[str, list[End]]:
-        return {name: [ends[item.name][name] for item in chosen] for name in (OURS, KUBECTL)}
+    def samples(group: str, figure: Callable[[End], float]) -> dict[str, list[float]]:
+        return {name: [figure(ends[name][item.name]) for item in groups[group]] for name in ends}
 
-    broken = samples(BROKEN).items()
-    times = {name: [end.seconds for end in own] for name, own in broken}
-    yield Row("rollout/stop", "s", times, Goal(0.5, KUBECTL))
-    late = {name: [float(time > EARLY_SECONDS) for time in own] for name, own in times.items()}
-    yield Row("rollout/late", "releases", late, Goal(0.2, figure="mean"))
-    unnamed = {name: [float(not end.names_cause) for end in own] for name, own in broken}
     none = Goal(0, figure="max")
-    yield Row("rollout/unnamed", "releases", unnamed, none)
-    for key, chosen in (("healthy", HEALTHY), ("blind", HEALTHY_BLIND)):
-        failed = {name: [float(e.has_failed) for e in own] for name, own in samples(chosen).items()}
-        yield Row(f"rollout/{key}", "releases", failed, none)
-    probed = (ends[item.name] for item in (*HEALTHY, *HEALTHY_BLIND) if item.has_probes)
-    lags = [end[OURS].seconds - end[KUBECTL].seconds for end in probed if not end[OURS].has_failed]
+    # A command that accepts a broken release never stops it.
+    times = samples("broken", lambda end: end.seconds if end.has_failed else TIMEOUT_SECONDS)
+    yield Row("rollout/stop", "s", times)
+    late = {name: [time > EARLY_SECONDS for time in own] for name, own in times.items()}
+    yield Row("rollout/late", "releases", late, Goal(0.2, figure="mean"))
+    yield Row("rollout/unnamed", "releases", samples("broken", lambda e: not e.names_cause), none)
+    for group in ("healthy", "blind"):
+        yield Row(f"rollout/{group}", "releases", samples(group, lambda e: e.has_failed), none)
+    probed = (item.name for item in releases if item.has_probes and not item.kinds)
+    pairs = ((ends[OURS][title], ends[KUBECTL][title]) for title in probed)
+    lags = [ours.seconds - theirs.seconds for ours, theirs in pairs if not ours.has_failed]
     yield Row("rollout/lag", "s", {OURS: lags}, Goal(3))
     yield Row("rollout/requests", "requests", {OURS: [requests]}, Goal(60))
     yield Row("rollout/cpu", "s", {OURS: [cpu_time]}, Goal(3))
 
 
-def trial(cluster: Cluster, release: Release, timeout: int) -> dict[str, End]:
-    """Apply a release, and follow it with both commands."""
-    with Namespace(cluster, "release") as namespace, ThreadPoolExecutor(2) as pool:
-        user = User.viewer(namespace, everywhere=False)
+def trial(cluster: Cluster, release: Release, commands: Round) -> dict[str, End]:
+    """Run the commands for a release at the same time, and make its later changes."""
+    with (
+        Namespace(cluster, "release") as namespace,
+        tempfile.TemporaryDirectory() as folder,
+        ThreadPoolExecutor() as pool,
+    ):
         if release.before:
             namespace.apply(*release.before)
             time.sleep(release.head_start)
-        namespace.apply(*release.objects)
+        deployer = Deployer(namespace, release, Path(folder), TIMEOUT_SECONDS)
+        chosen = commands(namespace, release, deployer)
         began = time.monotonic()
-        ours = pool.submit(follow, user, release, timeout)
-        theirs = pool.submit(follow_with_kubectl, namespace, release, timeout)
+        runs = {name: pool.submit(command) for name, command in chosen.items()}
         for seconds, change in sorted(release.later.items()):
             time.sleep(max(began + seconds - time.monotonic(), 0))
             change(namespace)
-        return {OURS: ours.result(), KUBECTL: theirs.result()}
+        return {name: run.result() for name, run in runs.items()}
 
 
-def follow(user: User, release: Release, timeout: int) -> End:
+def follow(user: User, release: Release, *options: str) -> End:
     """Run `precheck rollout`. Show its log."""
     began = time.monotonic()
-    with start(user, release, f"--timeout={timeout}s") as process:
+    with start(user, release, f"--timeout={TIMEOUT_SECONDS}s", *options) as process:
         output, log = process.communicate()
     seconds = time.monotonic() - began
     causes = (json.loads(output or "{}").get("why") or {}).get("causes", ())
     kinds = frozenset(cause["kind"] for cause in causes)
     roots = frozenset(name for cause in causes for name in cause["objects"])
     end = End(seconds, process.returncode != 0, (kinds, roots) == (release.kinds, release.roots))
-    print(f"{release.name}: {end}\n{log}", file=sys.stderr, flush=True)
+    print(f"{release.name}: precheck {options}: {end}\n{log}", file=sys.stderr, flush=True)
     return end
 
 
 def start(user: User, release: Release, *options: str) -> subprocess.Popen[str]:
     """Start `precheck rollout` for the workloads of a release."""
-    names = (f"{item['kind']}/{item['metadata']['name']}" for item in release.workloads)
-    command = user.cluster.inside(*CLI, "rollout", *names, "--output=json", *options)
+    command = user.cluster.inside(*CLI, "rollout", *release.names, "--output=json", *options)
     pipe = subprocess.PIPE
     return subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True, env=user.variables)
-
-
-def follow_with_kubectl(namespace: Namespace, release: Release, timeout: int) -> End:
-    """Wait for one workload after the other, as a script would. The Jobs come first."""
-    began = time.monotonic()
-    try:
-        for item in sorted(release.workloads, key=lambda item: item["kind"] != "Job"):
-            name = f"{item['kind']}/{item['metadata']['name']}"
-            verb = (
-                ("wait", "--for=condition=Complete")
-                if item["kind"] == "Job"
-                else ("rollout", "status")
-            )
-            left = max(began + timeout - time.monotonic(), 1)
-            namespace.kubectl(*verb, name, f"--timeout={left:.0f}s")
-    except AssertionError:
-        return End(time.monotonic() - began, has_failed=True)
-    return End(time.monotonic() - began, has_failed=False)
 
 
 def idle_minute(cluster: Cluster) -> tuple[int, float]:

@@ -3,6 +3,7 @@
 import json
 import subprocess
 import time
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -37,6 +38,15 @@ def hook(script: str, *, retries: int = 6, deleted: bool = False, **container: o
     return migration
 
 
+def with_deadline(objects: Iterable[Object]) -> list[Object]:
+    """Return the objects with the setting that makes kubectl and Helm 4 stop after a minute."""
+    deadline = {"progressDeadlineSeconds": 60}
+    return [
+        item | {"spec": item["spec"] | deadline} if item["kind"] == "Deployment" else item
+        for item in objects
+    ]
+
+
 # Each upgrade, with the kind of its cause.
 BROKEN = {
     "crash": (shop(command=["sh", "-c", "echo cannot parse the settings; exit 1"]), "crash"),
@@ -67,12 +77,16 @@ class Pipeline:
     folder: Path
     version: int = 4
 
-    def upgrade(self, objects: list[Object]) -> list[str]:
-        """Write the chart, and return the command that deploys it with an automatic rollback."""
+    def write(self, objects: list[Object]) -> None:
+        """Write the chart."""
         (self.folder / "templates").mkdir(parents=True, exist_ok=True)
         (self.folder / "Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 1.0.0}")
         text = "\n---\n".join(json.dumps(item, indent=1) for item in objects)
         (self.folder / "templates/all.yaml").write_text(text)
+
+    def upgrade(self, objects: list[Object]) -> list[str]:
+        """Write the chart, and return the command that deploys it with an automatic rollback."""
+        self.write(objects)
         return self.helm("upgrade", "--install", "shop", str(self.folder), HELMS[self.version][1])
 
     def helm(self, *words: str) -> list[str]:

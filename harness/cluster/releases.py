@@ -45,6 +45,11 @@ class Release:
         return all("readinessProbe" in item for pod in pods for item in pod["containers"])
 
     @property
+    def names(self) -> list[str]:
+        """The workloads, as kubectl names them."""
+        return [f"{item['kind']}/{item['metadata']['name']}" for item in self.workloads]
+
+    @property
     def workloads(self) -> list[Object]:
         """The objects that run pods."""
         return [item for item in self.objects if "template" in item.get("spec", {})]

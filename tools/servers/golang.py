@@ -31,6 +31,7 @@ NATS = "v2.15.3"
 CLOUDNATIVE_PG = "v1.30.2"
 CLOUDNATIVE_PG_MANIFEST = cache() / f"cnpg-{CLOUDNATIVE_PG.removeprefix('v')}.yaml"
 MINIFLUX = "v2.3.5"
+NELM = "v1.27.2"
 # conda-forge has no Kubernetes in which MutatingAdmissionPolicy is stable.
 KUBERNETES = "v1.36.3"
 # These versions belong to Flux 2.9.
@@ -105,6 +106,11 @@ def cloudnative_pg() -> None:
 def miniflux() -> None:
     """Build Miniflux, a feed reader that needs PostgreSQL."""
     _build("miniflux", MINIFLUX, "a minute", _miniflux)
+
+
+def nelm() -> None:
+    """Build werf's nelm, a competitor in the benchmarks."""
+    _build("nelm", NELM, "some minutes", _nelm)
 
 
 def kubernetes(program: str) -> None:
@@ -182,6 +188,13 @@ def _miniflux(go: str, work: Path, name: str) -> None:
     Path(work, "miniflux.app").rename(work / name)
 
 
+def _nelm(go: str, work: Path, name: str) -> None:
+    module = "github.com/werf/nelm"
+    _run(go, work, "mod", "init", "wanted")
+    _require(go, work, module, NELM)
+    _run(go, work, "build", UNOPTIMISED, "-ldflags", "-s -w", "-o", name, f"{module}/cmd/nelm")
+
+
 def _etcd(go: str, work: Path, name: str) -> None:
     # `go install` refuses this module because of its `replace` lines. So our own module requires
     # it.
@@ -239,7 +252,7 @@ def _replacements(go: str, work: Path, module: str, version: str) -> dict[str, d
     """Return the `Path` and the `Version` in each `replace` line of a module, by the old path."""
     source = json.loads(_run(go, work, "mod", "download", "-json", f"{module}@{version}"))["Dir"]
     theirs = json.loads(_run(go, work, "mod", "edit", "-json", str(Path(source, "go.mod"))))
-    return {line["Old"]["Path"]: line["New"] for line in theirs["Replace"]}
+    return {line["Old"]["Path"]: line["New"] for line in theirs.get("Replace") or ()}
 
 
 def _build(name: str, version: str, takes: str, build: Callable[[str, Path, str], None]) -> None:
