@@ -25,6 +25,8 @@ nav:
       - reference/migrations.md
       - reference/monitor.md
       - reference/commands.md
+      - reference/rollout.md
+      - reference/kubernetes.md
       - reference/library.md
       - reference/stability.md
   - comparison.md

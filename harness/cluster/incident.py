@@ -11,6 +11,7 @@ from harness.cluster.policy import (
 )
 from harness.deploy import image_fields, with_component
 from harness.guides import commands, guide, section
+from harness.transcripts import steps
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
 
 
@@ -34,7 +35,8 @@ class Incident:
 
     def run(self, heading: str, number: int = 0) -> str:
         """Run one of the commands below a heading, and return its output."""
-        _, *words = commands(section(guide("runbook"), heading))[number]
+        page = section(guide("runbook"), heading)
+        _, *words = (commands(page) or [step.words for step in steps(page)])[number]
         own = {
             "precheck": self.gate,
             "precheck=registry.example/service-precheck:1": f"{self.gate}={GATE_IMAGE}",

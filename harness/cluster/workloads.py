@@ -10,7 +10,8 @@ from harness.cluster.helpers import (
     normalized,
     until,
 )
-from harness.guides import ROOT, blocks, commands, guide, section
+from harness.guides import ROOT, commands, guide, section
+from harness.transcripts import steps
 from tools.cluster.images import REGISTRY
 from tools.cluster.settings import BIN, kubeconfig
 
@@ -23,16 +24,17 @@ LOGGED_IN = "ready: mysql://app:***@database:3306/shop"
 def follow_guide(namespace: Namespace, pod: str) -> None:
     """Run the Kubernetes guide's first commands with an example pod, and compare the log."""
     page = section(guide("kubernetes"), "Add the gate with an annotation")
-    lines = commands(page.replace("annotated", pod))
-    apply, logs, start_database, wait = (line[1:] for line in lines if line[0] == "kubectl")
+    page = page.replace("annotated", pod).replace(".default.", ".namespace.")
+    apply, start_database, wait = (line[1:] for line in commands(page) if line[0] == "kubectl")
+    (((_, *logs), output),) = steps(page)
     namespace.apply(ROOT / apply[-1])
-    (shown,) = normalized(blocks(page, "text")[0].replace(".default.", ".namespace."))
+    shown = normalized(output)
 
     def log() -> list[str]:
         text = namespace.kubectl(*logs, check=False)
         return normalized(text.replace(namespace.name, "namespace"))
 
-    until(lambda: shown in log(), namespace.problems)
+    until(lambda: log()[: len(shown)] == shown, namespace.problems)
     namespace.apply(ROOT / start_database[-1])
     namespace.kubectl(*wait)
     assert LOGGED_IN in namespace.kubectl(*logs)

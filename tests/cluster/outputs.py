@@ -8,6 +8,7 @@ from harness.cluster.helpers import EXPECTED, IMAGES, Namespace, until
 CHANGES = (
     (r"\w{3}, \d\d \w{3} \d{4} [\d:]+ \+0000", "DATE"),
     (r"\d{4}-\d\d-\d\dT[\d:]+Z", "TIME"),
+    (r"\d{4}-\d\d-\d\d at \d\d:\d\d UTC", "TIME"),
     (r"\d+[smh](\d+s)? \(x\d+ over \w+\)", "1s"),
     (r"(?<=\s)\d+[smh](\d+s)?(?=\s)", "1s"),
     (r"\b10(\.\d+){3}\b", "10.0.0.1"),
@@ -59,3 +60,10 @@ def wait_for_output(namespace: Namespace, name: str, *words: str) -> None:
         lambda: not missing_lines(expected, output()),
         lambda: f"{missing_lines(expected, output())} in:\n" + "\n".join(output()),
     )
+
+
+def assert_shown(shown: str, output: str, namespace: Namespace) -> None:
+    """Assert that an output has the lines of a guide, whose namespace is `default`."""
+    expected = [line for line in lines(shown, "default") if line != "..."]
+    assert expected
+    assert missing_lines(expected, lines(output, namespace.name)) == [], output

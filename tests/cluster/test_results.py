@@ -11,13 +11,16 @@ from harness.cluster.asking import User
 from harness.cluster.helpers import Namespace, Object, gate_result, new, until
 from harness.cluster.policy import installed, why
 from harness.cluster.workloads import server, workload
-from harness.guides import commands, guide, section
+from harness.guides import guide, section
+from harness.transcripts import steps
 from service_precheck.arguments import WAIT_FOR
+from tests.cluster.outputs import assert_shown
 from tools.cluster.settings import kubeconfig
 
 pytestmark = pytest.mark.timeout(600)
 
 STEPS = section(guide("kubernetes"), "Add gates safely")
+(LINT,) = steps(STEPS)
 
 
 @pytest.fixture
@@ -42,11 +45,14 @@ def service(name: str, port: int) -> Object:
     return new("Service", name, spec={"selector": {"app": name}, "ports": ports})
 
 
+def lint(namespace: Namespace, *options: str) -> str:
+    """Run the guide's `lint`, and return its output."""
+    return User(namespace.cluster, kubeconfig("admin")).precheck(*LINT.words[1:], *options).stdout
+
+
 def skipped(namespace: Namespace) -> list[Object]:
-    """Run the guide's `lint`, and return its findings about the gates of this namespace."""
-    (words,) = (words[1:] for words in commands(STEPS) if words[0] == "precheck")
-    done = User(namespace.cluster, kubeconfig("admin")).precheck(*words, "--output=json")
-    findings = json.loads(done.stdout)["findings"]
+    """Return the findings about the gates of this namespace."""
+    findings = json.loads(lint(namespace, "--output=json"))["findings"]
     return [
         one for one in findings if (one["rule"], one["namespace"]) == ("skipped", namespace.name)
     ]
@@ -65,6 +71,7 @@ def test_add_gates_safely(own: Namespace) -> None:
     (finding,) = skipped(own)
     assert finding["object"] == "deployment/shop"
     assert re.match(r"on 20.+ UTC, .+ without redis://old-cache:6379", finding["wrong"])
+    assert_shown(LINT.output, lint(own), own)
     assert re.search(r"shop-\S+ started .+ ago without redis://old-cache:6379", why(own))
 
     (option,) = re.findall(r"#ignore=\w+", finding["right"])

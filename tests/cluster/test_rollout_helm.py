@@ -10,7 +10,8 @@ import pytest
 from harness.cluster.charts import BROKEN, ERROR, HELMS, Pipeline, hook, shop
 from harness.cluster.helpers import ROOT, until
 from harness.cluster.workloads import server
-from harness.guides import blocks, guide
+from harness.guides import guide, section
+from harness.transcripts import steps
 
 pytestmark = pytest.mark.timeout(600)
 GRACE = "--grace=10s"
@@ -94,11 +95,11 @@ def test_signals(installed, number):
 
 def test_a_broken_installation_from_the_guide(pipeline, tmp_path):
     """The line runs as it is written. Helm uninstalls the release."""
-    line = next(block for block in blocks(guide("rollout"), "sh") if "-- helm" in block)
+    (step,) = steps(section(guide("rollout"), "Upgrade with Helm"))
     pipeline.upgrade(shop(command=["absent"]))
     program, option = HELMS[pipeline.version]
     path = f"{ROOT}/.venv/bin:{program.parent}:$PATH"
-    line = line.replace("--atomic", option)
+    line = shlex.join(step.words).replace("--atomic", option)
     script = f"cd {tmp_path}; PATH={path} HELM_NAMESPACE={pipeline.namespace.name} {line}"
     done = pipeline.run(["sh", "-c", script])
     assert done.status == 1

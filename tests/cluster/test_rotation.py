@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.cluster.helpers import Namespace, Object, until
+from harness.cluster.helpers import Namespace, Object, normalized, until
 from harness.cluster.policy import installed, why
 from harness.cluster.rotation import (
     OLD_PASSWORD,
@@ -13,6 +13,8 @@ from harness.cluster.rotation import (
     start_postgres,
     through_component,
 )
+from harness.guides import guide, section
+from harness.transcripts import steps
 from service_precheck.engine.state import ExitStatus
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.usefixtures("services")]
@@ -65,6 +67,8 @@ def test_a_corrected_secret(namespace: Namespace) -> None:
     log = namespace.kubectl("logs", "deployment/policy", "--container=precheck", "--previous")
     answer = why(namespace)
     assert "restarting after 2 min" in log
+    (shown,) = steps(section(guide("runbook"), "Correct a refused password"))
+    assert normalized(log)[-3:] == normalized(shown.output)
     assert "a password stays refused" in answer
     assert "secret/db" in answer
     assert OLD_PASSWORD not in log + answer + namespace.kubectl("get", "pods", "--output=json")

@@ -14,8 +14,11 @@ from harness.cluster.policy import (
     wait_for_policy,
     why,
 )
+from harness.guides import guide, section
+from harness.transcripts import steps
 from service_precheck.arguments import OPEN
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
+from tests.cluster.outputs import assert_shown
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -29,19 +32,26 @@ def incident(namespace: Namespace, request: pytest.FixtureRequest) -> Iterator[I
         yield made
 
 
+def run_as_shown(incident: Incident, heading: str, number: int = 0) -> None:
+    """Run one of the commands below a heading, and compare its output."""
+    shown = steps(section(guide("runbook"), heading))[number].output
+    assert_shown(shown, incident.run(heading, number), incident.namespace)
+
+
 @pytest.mark.smoke
 def test_open_a_waiting_gate(incident: Incident) -> None:
     """The log and the termination message have the reason, and the target that was not ready."""
     incident.deploy("localhost\ndb:5432")
-    incident.wait_for_log("[name-not-found]")
+    incident.wait_for_log("hint for db:5432")
     incident.namespace.wait_for_running_gate()
-    assert "db:5432" in incident.run("Read the gate's log")
+    run_as_shown(incident, "Read the gate's log")
     name = incident.namespace.pod("shop")["metadata"]["name"]
     answer = why(incident.namespace)
     assert answer.index("Next:") < answer.index(f"kubectl annotate pods {name} --overwrite {OPEN}=")
 
-    incident.run("Open a gate")
+    run_as_shown(incident, "Open a gate")
     message = gate_result(incident.started())["message"]
+    run_as_shown(incident, "Open a gate", 1)
     for text in (message, incident.run("Read the gate's log")):
         assert '"incident 42"; started without db:5432' in text
     incident.run("Remove the annotation")

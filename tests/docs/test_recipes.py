@@ -109,4 +109,4 @@ def test_add_a_rule_of_lint(tmp_path: Path) -> None:
         tmp_path, "-m", "pytest", "tests/stack/test_lint_certificates.py"
     )
     python_in(tmp_path, "-m", "bench.docs_tables")
-    assert "| `insecure` |" in (tmp_path / "docs/guides/lint.md").read_text()
+    assert "| `insecure` |" in (tmp_path / "docs/reference/commands.md").read_text()

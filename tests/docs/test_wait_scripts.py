@@ -8,7 +8,7 @@ import pytest
 
 from harness.command_line import understand
 from harness.guides import ROOT, guide, section
-from harness.process import GATE, run
+from harness.process import CLI, run
 from harness.wait_scripts import LINES, starting
 from service_precheck.core.errors import UsageError, suggestion
 
@@ -32,14 +32,7 @@ def test_the_message_contains_the_translation(command: str, targets: str) -> Non
 def test_the_gate_prints_what_the_page_shows() -> None:
     """The example on the page shows the gate's real output."""
     ((command, output),) = re.findall(r"```console\n\$ (.*?)\n(.*?)```", PAGE, re.DOTALL)
-    assert run(*shlex.split(command)[1:], command=GATE).stderr == output
-
-
-def test_the_page_shows_tested_lines() -> None:
-    """Each row in the page's table is a line that the tests run."""
-    rows = re.findall(r"^\| `(.+?)`.* \| `(.+)` \|$", PAGE, re.MULTILINE)
-    assert rows
-    assert [row for row in rows if row not in ROWS] == []
+    assert run(*shlex.split(command)[1:], command=CLI).stderr == output
 
 
 def test_each_line_runs_against_its_command() -> None:

@@ -97,5 +97,5 @@ def test_the_hook_checks_the_whole_folder(monkeypatch: pytest.MonkeyPatch) -> No
 
 def test_each_rule_is_documented() -> None:
     """Users look up the name at the end of a finding."""
-    page = (ROOT / "docs/guides/lint.md").read_text()
+    page = (ROOT / "docs/reference/commands.md").read_text()
     assert [rule for rule in Rule if f"\n| `{rule}` |" not in page] == []

@@ -2,7 +2,6 @@
 
 import io
 import json
-import os
 import re
 from collections.abc import Callable
 from contextlib import nullcontext
@@ -14,6 +13,9 @@ import pytest
 
 from harness.cluster.asking import SWAPS
 from harness.process import call
+from harness.transcripts import COLUMNS, check_transcript
+from service_precheck.cli import rollout_run
+from service_precheck.report.output import STDERR, STDOUT
 from service_precheck.stack.inputs import api
 from service_precheck.stack.rollout.changes import Changes
 from service_precheck.stack.rollout.sources.cluster import KINDS
@@ -94,14 +96,17 @@ def rollout(
     return Run(done.status, done.stdout, done.stderr)
 
 
-def check_example(mark: str, arguments: str, output: str, page: str = "rollout") -> None:
-    """Assert that a guide has this output. With `PRECHECK_SNAPSHOTS=write`, renew it."""
-    guide = Path(__file__).parents[3] / f"docs/guides/{page}.md"
-    start = f"<!-- rollout:{mark} -->\n```console\n"
-    example = f"{start}$ precheck rollout {arguments}\n{output}```"
-    if os.environ.get("PRECHECK_SNAPSHOTS") == "write":
-        guide.write_text(re.sub(f"(?s){start}.*?```", lambda _: example, guide.read_text()))
-    assert example in guide.read_text()
+def check_example(
+    mark: str, arguments: str, output: str, page: str = "docs/guides/rollout.md"
+) -> None:
+    """Assert that a page has this output. With `PRECHECK_SNAPSHOTS=write`, renew it."""
+    check_transcript(page, f"rollout:{mark}", f"precheck rollout {arguments}", output)
+
+
+def use_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Wrap the result as the examples do. The progress gets no live line."""
+    widths = {STDOUT: COLUMNS, STDERR: 0}
+    monkeypatch.setattr(rollout_run, "terminal_columns", widths.get)
 
 
 def manifests_of(stack: str) -> str:

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.stack.rollout.gitops import LATER, OLD, OURS, SOURCES, Flux, revision
-from tests.stack.rollout.simulation import check_example, retrying
+from tests.stack.rollout.simulation import retrying
 from tests.stack.snapshot import Snapshot
 
 SHORT = "--timeout=90s"
@@ -37,20 +37,6 @@ def test_another_commit(other):
     assert run.log.count("flux reconcile source git config -n shop") == 1
     assert "git fetch" in run.log
     assert len(shop.snapshot.requests) <= 5 * 60
-
-
-def test_the_example_in_the_guide():
-    """Flux fetches the commit after half a minute, and a pod then crashes."""
-    shop = crashing()
-    retry = retrying(shop.snapshot)
-
-    def script(elapsed):
-        shop.source["status"]["artifact"]["revision"] = revision(OURS if elapsed > 30 else OLD)
-        retry(elapsed)
-
-    run = shop.follow("--output=text", script=script, parents=[OLD])
-    assert run.status == 1
-    check_example("commit", "kustomization/apps --revision HEAD", run.log + run.stdout, "gitops")
 
 
 def test_a_fix_on_top_of_a_broken_commit():

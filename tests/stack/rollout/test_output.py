@@ -10,7 +10,7 @@ import pytest
 from service_precheck.stack.inputs.manifests import objects_in
 from service_precheck.stack.model.containers.known_secrets import ReleaseSecrets
 from service_precheck.stack.why.answer.show import next_step
-from tests.stack.rollout.simulation import check_example, manifests_of, rollout
+from tests.stack.rollout.simulation import rollout
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.situations import with_log
 
@@ -119,10 +119,3 @@ def test_in_github_actions(tmp_path, capfd, stack, count):
     rollout(Snapshot.of(stack), env={"GITHUB_ACTIONS": "true", "GITHUB_STEP_SUMMARY": str(summary)})
     assert len(re.findall(r"(?m)^::error title=.*::.*cannot run", capfd.readouterr().err)) == count
     assert summary.read_text().count("\n    Next: kubectl") == count
-
-
-def test_the_example_in_the_guide():
-    """It is a real run."""
-    manifests = manifests_of("secret-missing")
-    run = rollout(Snapshot.of("secret-missing"), "--output=text", manifests=manifests)
-    check_example("secret-missing", "-f app.yaml", run.log + run.stdout)

@@ -6,17 +6,24 @@ they renew them.
 
 import os
 import re
+from functools import partial
 from pathlib import Path
 
 import pytest
 
+from harness.transcripts import COLUMNS
 from service_precheck.stack.why.answer import show
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.releases import apply, chain
 from tests.stack.why.situations import broken_alternatives, stuck_rollout
 
 ROOT = Path(__file__).parents[4]
-PAGES = ("tests/stack/why/answer/wording.md", "docs/guides/runbook.md")
+# The width of the terminal that each page shows, or 0 for a pipe.
+PAGES = {
+    "tests/stack/why/answer/wording.md": 0,
+    "docs/guides/gitops.md": COLUMNS,
+    "docs/guides/runbook.md": COLUMNS,
+}
 EXAMPLE = re.compile(
     r"(?P<marker><!-- why:(?P<stack>\S+) (?P<arguments>[^>]*)-->)\n```console\n.*?```", re.DOTALL
 )
@@ -34,23 +41,31 @@ def forbidden_ingresses() -> Snapshot:
     return snapshot
 
 
+def old_containerd() -> Snapshot:
+    return Snapshot.read(ROOT / "tests/stack/why/pods/containerd-1.6.jsonl")
+
+
 # An example names one of these, or the number of a stack.
 SITUATIONS = {
     "blocked-update": blocked_update,
     "broken-alternatives": broken_alternatives,
     "forbidden-ingresses": forbidden_ingresses,
+    "old-containerd": old_containerd,
     "stuck-rollout": stuck_rollout,
 }
 
 
-def renewed(example: re.Match[str]) -> str:
+def renewed(example: re.Match[str], columns: int) -> str:
     """Return an example with the answer that `why` gives now."""
     stack, arguments = example["stack"], example["arguments"].strip()
     snapshot = SITUATIONS[stack]() if stack in SITUATIONS else Snapshot.of(stack)
     question, _, output = arguments.partition(" -o ")
-    lines = {"": show.text, "json": show.as_json, "mermaid": show.mermaid}[output](
-        snapshot.answer(question)
-    )
+    formats = {
+        "": partial(show.text, columns=columns),
+        "json": show.as_json,
+        "mermaid": show.mermaid,
+    }
+    lines = formats[output](snapshot.answer(question))
     command = f"$ kubectl precheck why {arguments}".strip()
     text = "\n".join((example["marker"], "```console", command, *lines, "```"))
     if without_noise(text) == without_noise(example[0]):
@@ -64,10 +79,12 @@ def without_noise(text: str) -> str:
 
 
 @pytest.mark.parametrize("page", PAGES)
-def test_whole_answers(page: str) -> None:
+def test_whole_answers(page: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each example is a real answer."""
+    # After `make names`, advice would link to the site instead of a file.
+    monkeypatch.setattr("service_precheck.core.project.IS_PUBLISHED", False)
     path = ROOT / page
-    real, count = EXAMPLE.subn(renewed, path.read_text())
+    real, count = EXAMPLE.subn(partial(renewed, columns=PAGES[page]), path.read_text())
     assert count == real.count("<!-- why:") > 0
     if os.environ.get("PRECHECK_SNAPSHOTS") == "write":
         path.write_text(real)
