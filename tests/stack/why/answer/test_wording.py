@@ -4,6 +4,7 @@ They check the answers in `wording.md` and in the documentation. With `PRECHECK_
 they renew them.
 """
 
+import dataclasses
 import os
 import re
 from functools import partial
@@ -89,3 +90,14 @@ def test_whole_answers(page: str, monkeypatch: pytest.MonkeyPatch) -> None:
     if os.environ.get("PRECHECK_SNAPSHOTS") == "write":
         path.write_text(real)
     assert path.read_text() == real, "to accept this, set PRECHECK_SNAPSHOTS=write"
+
+
+def test_a_command_in_a_note_can_be_pasted() -> None:
+    """A shell joins its lines again."""
+    command = f"kubectl annotate pods {'shop-69d96fd96f-9hq27 ' * 4}--overwrite open=REASON"
+    answer = dataclasses.replace(Snapshot.of("all-is-up").answer(""), notes=(f"Run: {command}",))
+    lines = list(show.text(answer, COLUMNS))
+    assert max(map(len, lines)) <= COLUMNS
+    pasted = "\n".join(lines).partition("Run:\n")[2]
+    assert "\n" not in pasted.replace("\\\n", "")
+    assert pasted.replace("\\\n", "").split() == command.split()

@@ -26,7 +26,7 @@ def text(answer: Answer, columns: int = 0) -> Iterator[str]:
     yield from paragraph(headline(answer), columns)
     if answer.verdict is Conclusion.UP:
         scope = f" for the namespace {answer.namespace}" if answer.namespace else ""
-        yield f"Checked {listed(answer.checked)}{scope}."
+        yield from paragraph(f"Checked {listed(answer.checked)}{scope}.", columns)
     elif answer.verdict is Conclusion.UNKNOWN:
         yield "The objects that kubectl could read show no problem."
         yield ""
@@ -46,7 +46,7 @@ def text(answer: Answer, columns: int = 0) -> Iterator[str]:
         yield from next_step(cause.command, cause.advice, columns)
     for note in (*_remarks(answer), *answer.notes):
         yield ""
-        yield from paragraph(note, columns)
+        yield from _note(note, columns)
 
 
 def paragraph(words: str, columns: int, first: str = "", rest: str = "") -> list[str]:
@@ -69,9 +69,21 @@ def next_step(command: str, advice: Advice, columns: int) -> list[str]:
     line = escaped(f"Next: {command}    # {advice}" if advice else f"Next: {command}", _MAX_LINE)
     if not columns or len(line) <= columns:
         return [line]
-    *continued, last = paragraph(command, columns - 2, "Next: ", " " * 8)
     comments = paragraph(str(advice), columns, "      # ", "      # ")
-    return [*(f"{part} \\" for part in continued), last, *comments]
+    return [*_continued(command, columns, "Next: "), *comments]
+
+
+def _note(note: str, columns: int) -> list[str]:
+    """Return the lines of a note. A command at its end gets lines of its own, for pasting."""
+    words, _, arguments = note.partition(": kubectl ")
+    if not (columns and arguments):
+        return paragraph(note, columns)
+    return [*paragraph(f"{words}:", columns), *_continued(f"kubectl {arguments}", columns, " " * 6)]
+
+
+def _continued(command: str, columns: int, first: str) -> list[str]:
+    *lines, last = paragraph(command, columns - 2, first, " " * 8)
+    return [*(f"{line} \\" for line in lines), last]
 
 
 def _remarks(answer: Answer) -> Iterator[str]:
