@@ -60,7 +60,7 @@ def test_an_edge_has_all_its_evidence() -> None:
         }
     ]
     text = " ".join(show.text([graph(*web, *app("api"))]))
-    assert "and 1 other place)" in " ".join(text.split())
+    assert "(gate in gate and variable API_HOST)" in " ".join(text.split())
 
 
 @pytest.mark.parametrize("more", ["", "#optional"])

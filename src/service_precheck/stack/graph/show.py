@@ -2,11 +2,11 @@
 
 import json
 from collections.abc import Iterator
-from itertools import groupby
+from itertools import groupby, islice
 from textwrap import TextWrapper
 
 from service_precheck.catalogue.rows import Category
-from service_precheck.core.text import counted, escaped
+from service_precheck.core.text import escaped, listed
 from service_precheck.stack.model.needs.edges import Edge
 
 from .dependencies import MergedEdge
@@ -70,8 +70,8 @@ def _facts(dependency: MergedEdge) -> Iterator[str]:
         yield dependency.category
     if dependency.edge.server is None:
         yield "outside the stack"
-    first, *more = dependency.evidence
-    yield f"{first} and {counted(len(more), 'other place')}" if more else str(first)
+    # The JSON has all places.
+    yield listed(islice(dependency.evidence, 2))
 
 
 def as_json(graphs: list[Graph]) -> Iterator[str]:
