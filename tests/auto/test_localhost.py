@@ -105,3 +105,12 @@ def test_the_monitor_and_check(caller, runtime, count, settings_in):
     """They must notice that a container's own Redis is down."""
     env = variables(settings_in(runtime, WITHOUT, is_closed=True))
     assert len(expanded(parse_all([("auto", "")], env), env, caller).members) == count
+
+
+@pytest.mark.parametrize(("runtime", "helps"), [("container", True), ("pod", False)])
+def test_the_note_has_a_remedy(runtime, helps, settings_in):
+    """In a pod, `auto#required` would not help, so the note does not offer it there."""
+    env = variables(settings_in(runtime, WITHOUT, is_closed=True))
+    note, *_ = expanded(parse_all([("auto", "")], env), env, Caller.GATE_WITH_COMMAND).notes
+    assert "nothing listens" in note
+    assert ("auto#required" in note) is helps

@@ -52,9 +52,10 @@ def reason_to_skip(
             may_skip = is_gate and not (has_password or auto[REQUIRED])
         case _:
             may_skip = False
-    if may_skip and all(map(where.is_closed, guess.addresses)):
-        return OutOfReach(f"it names this {where.runtime}, in which nothing listens at its port")
-    return None
+    if not (may_skip and all(map(where.is_closed, guess.addresses))):
+        return None
+    then = "; to wait for it, write auto#required" if where.runtime is Runtime.CONTAINER else ""
+    return OutOfReach(f"it names this {where.runtime}, in which nothing listens at its port{then}")
 
 
 def is_closed(address: Address) -> bool:
