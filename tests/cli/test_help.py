@@ -220,6 +220,7 @@ def test_the_two_steps(file: str) -> None:
         ("postgres://app@db/shop#table=users,orders", "#table=users#table=orders"),
         ("--env DATABASE_URL", "env(DATABASE_URL)"),
         ("--dotenv .env", "write the target auto#file=.env"),
+        ("env(DB_HOST)#file=.env", "add the target auto#file=PATH"),
         ("auto --dry-run", "precheck explain auto"),
         ("auto#role=primary", "env(NAME)#role=primary\n"),
         ("auto --login", "auto logs in by default"),

@@ -327,7 +327,7 @@ def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
         for option in COMMON:
             if option.name in names:
                 return f"write #{option.name} after each target in the group"
-        return ""
+        return "remove it, and add the target auto#file=PATH" if names[0] == "file" else ""
     if scheme.name == AUTO and names[0] == ON_TIMEOUT.name:
         return "remove it; auto starts the application after its timeout, unless you add #required"
     if scheme.name == AUTO and _schemes_with(names[0]):
