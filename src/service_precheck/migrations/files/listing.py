@@ -20,7 +20,7 @@ from service_precheck.targets import app_image
 MAX_ENTRIES = 100_000
 MAX_DEPTH = 100
 MAX_FILE_BYTES = 1 << 25
-MOUNT = "mount or copy the application's migrations there, before the gate starts"
+MOUNT = "check the path, or mount or copy the migrations there before the gate starts"
 # A comment at the start of a line, in JavaScript or PHP.
 COMMENT = re.compile(r"^[ \t]*(?://.*|/\*(?s:.*?)(?:\*/|\Z))", re.MULTILINE)
 # The packages in these folders belong to others, and the application may never run their files.
