@@ -36,6 +36,12 @@ COSTS = {
     "compressed image": ("size/default", "median"),
     "compressed image `full`": ("size/full", "median"),
 }
+# The heading of each column, with the keys of its rows.
+ROLLOUT_ERRORS = {
+    "not stopped in 150 s": ("late",),
+    "no right cause": ("unnamed",),
+    "healthy, but failed": ("healthy", "blind"),
+}
 
 
 class Samples:
@@ -91,11 +97,20 @@ def total(rows: Iterable[Row], name: str) -> str:
     return number(sum(row.figure(name, "sum") for row in rows))
 
 
+def count(rows: Iterable[Row]) -> int:
+    """Return the number of samples that each program has in several rows."""
+    return sum(len(next(iter(row.samples.values()))) for row in rows)
+
+
 def summary(samples: Samples) -> str:
-    """Return the three figures of the front page."""
+    """Return the figures of the front page. For releases, take the competitor that errs least."""
     states = samples.below("verdicts/databases/")
     delay, stop = samples.rows["delay/postgresql"], samples.rows["rollout/stop"]
-    ours, kubectl = stop.samples
+    late, unnamed, *healthy = (
+        samples.rows[f"rollout/{key}"] for keys in ROLLOUT_ERRORS.values() for key in keys
+    )
+    ours, _, *others = stop.samples
+    best = min(others, key=lambda name: float(total([late, *healthy], name)))
     lines = (
         (
             f"wrong verdicts in {len(states)} states of databases",
@@ -110,7 +125,14 @@ def summary(samples: Samples) -> str:
         (
             "median time until a broken release stops",
             f"{stop.figure(ours):.0f} s",
-            f"{stop.figure(kubectl):.0f} s (`{kubectl}`, at its timeout)",
+            f"{stop.figure(best):.0f} s ({best})",
+        ),
+        *(
+            (f"{label}, of {count(rows)}", total(rows, ours), f"{total(rows, best)} (the same)")
+            for label, rows in (
+                ("broken releases without the right cause", [unnamed]),
+                ("healthy releases that fail", healthy),
+            )
         ),
     )
     return table(("", f"{GATE}, by default", "competitor"), lines)
@@ -162,42 +184,34 @@ def costs(samples: Samples) -> str:
 
 
 def rollout(samples: Samples) -> str:
-    """Return the times and the errors of both commands."""
+    """Return the time and the errors of each command."""
     stop = samples.rows["rollout/stop"]
-    lines = [compared("time until a broken release stops", stop)]
-    labels = {
-        "late": "broken releases: over 150 s",
-        "unnamed": "broken releases: no right cause",
-        "healthy": "healthy releases: failed",
-        "blind": "further healthy releases: failed",
-    }
-    for key, label in labels.items():
-        row = samples.rows[f"rollout/{key}"]
-        ours, _ = row.samples.values()
-        totals = best_in_bold(total([row], name) for name in row.samples)
-        lines.append([f"{len(ours)} {label}", *totals])
-    return table(("", *(f"`{name}`" for name in stop.samples)), lines)
+    groups = [[samples.rows[f"rollout/{key}"] for key in keys] for keys in ROLLOUT_ERRORS.values()]
+    times = best_in_bold(f"{stop.figure(name):.0f}" for name in stop.samples)
+    errors = (best_in_bold(total(rows, name) for name in stop.samples) for rows in groups)
+    heads = (
+        f"{label} (of {count(rows)})" for label, rows in zip(ROLLOUT_ERRORS, groups, strict=True)
+    )
+    lines = zip(stop.samples, times, *errors, strict=True)
+    return table(("", "a broken release stops after (s)", *heads), lines)
 
 
 def helm(samples: Samples) -> str:
     """Return the times and the errors of Helm, with and without `precheck rollout`."""
-    stop, accepted = samples.rows["helm/stop"], samples.rows["helm/accepted"]
+    stop = samples.rows["helm/stop"]
     ours, _ = stop.samples
-    count = len(accepted.samples[ours])
-    lines = [
-        compared("time until a broken upgrade is rolled back", stop),
-        [
-            f"{count} broken upgrades: accepted",
-            *best_in_bold(total([accepted], n) for n in stop.samples),
-        ],
-    ]
+    lines = [compared("time until a broken upgrade is rolled back", stop)]
+    for key, label in (("late", "not rolled back in 150 s"), ("accepted", "accepted")):
+        rows = [samples.rows[f"helm/{key}"]]
+        totals = best_in_bold(total(rows, name) for name in stop.samples)
+        lines.append([f"{count(rows)} broken upgrades: {label}", *totals])
     unnamed, lag = (
         total([samples.rows["helm/unnamed"]], ours),
         samples.rows["helm/lag"].figure(ours),
     )
     return (
         f"{table(('', *(f'`{name}`' for name in stop.samples)), lines)}\n"
-        f"We name the right cause for {count - int(float(unnamed))} of them. "
+        f"We name the right cause for {count(rows) - int(unnamed)} of them. "
         f"A healthy upgrade takes {lag:.1f} s longer.\n"
     )
 

@@ -51,6 +51,8 @@ timeout=$1 deployed=$2
 for workload in "${@:3}"; do follow "$workload" & done
 for _ in "${@:3}"; do wait -n || exit 1; done
 """
+# nelm shows the pods' logs by default. This adds their events.
+_EVENTS = "--annotations=werf.io/show-service-messages=true"
 _BY_HELM = r"jsonpath={.metadata.annotations.meta\.helm\.sh/release-name}"
 
 
@@ -84,10 +86,10 @@ class Deployer:
         return self._run("helm", self._pipeline.helm("upgrade", "--install", *chart, *waiting))
 
     def nelm(self) -> End:
-        """Deploy the release with nelm, which shows the pods' logs and events by default."""
+        """Deploy the release with nelm."""
         pipeline = self._pipeline
         words = [str(BIN / "nelm"), "release", "install", "-n", pipeline.namespace.name, "-rshop"]
-        options = ("--force-adoption", "--color-mode=off", f"--timeout={self._timeout}")
+        options = ("--force-adoption", "--color-mode=off", f"--timeout={self._timeout}", _EVENTS)
         return self._run("nelm", [*words, *options, str(pipeline.folder)])
 
     def _run(self, name: str, words: list[str]) -> End:
