@@ -273,12 +273,14 @@ def test_timeline(page: Page, width: int) -> None:
 
 
 def test_times_are_local(page: Page) -> None:
-    """Times are in the reader's time zone. Without JavaScript, they are in UTC."""
+    """Times are in the reader's time zone, and name it. Without JavaScript, they are in UTC."""
     page.browser.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Asia/Tokyo"})
     change = Change(1_782_000_000, Condition.DOWN, Cause.REFUSED, "x")
     page.show(Health((Dependency(leaf("db"), Condition.UP, changes=(change,)),), was_ready=True))
     read = "return document.querySelector('#others ul time').textContent"
-    assert page.run(read) == "Jun 21, 09:00"
+    assert page.run(read) == "Jun 21, 09:00 GMT+9"
+    footer = page.browser.find_element(By.TAG_NAME, "footer").text
+    assert re.search(r" at \d\d:\d\d:\d\d GMT\+9$", footer)
     page.browser.execute_cdp_cmd("Emulation.setScriptExecutionDisabled", {"value": True})
     page.browser.get(page.address)
     assert page.run(read) == "2026-06-21 00:00:00 UTC"

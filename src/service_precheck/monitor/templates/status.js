@@ -1,6 +1,6 @@
 // Shows times in the reader's time zone, and updates the page in place.
 
-const clock = {hour: "2-digit", minute: "2-digit", hourCycle: "h23"};
+const clock = {hour: "2-digit", minute: "2-digit", hourCycle: "h23", timeZoneName: "short"};
 const today = new Intl.DateTimeFormat([], {...clock, second: "2-digit"});
 const earlier = new Intl.DateTimeFormat([], {...clock, month: "short", day: "numeric"});
 
