@@ -98,6 +98,31 @@ def test_first_sentence_before_the_replica_is_ready() -> None:
         assert first_sentence(Health(dependencies)) == sentence
 
 
+def test_first_sentence_about_a_dependency_that_has_never_been_up() -> None:
+    """A replica that has not waited for its database, as with `auto`, is not "still" ready."""
+    db = Dependency(leaf("db", Cause.REFUSED, optional=True), Condition.DOWN, since=120.0)
+    queue = replace(db, state=leaf("queue", Cause.REFUSED, optional=True))
+    anyway = "never been up. This replica is ready anyway, because it does not wait for"
+    for dependencies, sentence in (
+        ((db, WEB), f"db is down (since 0:02), and has {anyway} it."),
+        ((db, queue), f"db and queue are down (the first since 0:02), and have {anyway} them."),
+        (
+            (db, replace(queue, last_good=60.0)),
+            "db and queue are down (the first since 0:02), but this replica is ready.",
+        ),
+        (
+            (replace(db, condition=Condition.UNKNOWN),),
+            "No recent result for db, but this replica is ready.",
+        ),
+        # The replica has waited for a required one. Only its history is lost.
+        (
+            (replace(DB, last_good=None),),
+            "db is down (since 0:02), but this replica is still ready.",
+        ),
+    ):
+        assert first_sentence(Health(dependencies, was_ready=True)) == sentence
+
+
 def test_members_of_groups() -> None:
     """A group that is up reports how many members are down, and each member has its reason."""
     kafka = group("kafka", leaf("a"), leaf("b", Cause.REFUSED, "refused <it>", hint="start b"))

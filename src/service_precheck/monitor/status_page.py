@@ -64,6 +64,8 @@ def render(health: Health) -> str:
         condition=condition,
         colour=colour,
         beginnings=[since for since in map(headline.since, worst) if since is not None],
+        worst=worst,
+        never_up=[each for each in worst if each.state.optional and each.last_good is None],
         problems=problems,
         healthy=healthy,
         remedies=_remedies(problems),
