@@ -24,6 +24,7 @@ from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.probing import connections, hosts
+from service_precheck.probing.causes import LOGIN_CAUSES, USUAL_CAUSES
 from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
@@ -38,8 +39,7 @@ _MAX_PEERS = 20
 # If several nodes fail, the error has the cause that comes first here.
 _PRIORITY = (Cause.NO_QUORUM, Cause.STARTING, Cause.OVERLOADED, Cause.NOT_READY, Cause.NO_REPLY)
 # Every node would report these causes, so the probe does not try the other hosts.
-_OF_LOGINS = (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN)
-_CLUSTER_WIDE = (*_OF_LOGINS, Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT)
+_CLUSTER_WIDE = (*LOGIN_CAUSES, Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT)
 _LEVEL = choice(*LEVELS)
 _NAME = re.compile("[A-Za-z0-9_]+")
 _NAME_ADVICE = "use letters, digits and underscores"
@@ -272,18 +272,7 @@ SCHEMES = (
         example="cassandra://db.shop.svc/shop#table=orders#consistency=local_quorum",
         cost="a few small reads; with `table`, up to 48 more; a login adds a bcrypt check",
         logins=("PLAIN",),
-        causes=(
-            Cause.STARTING,
-            Cause.NO_QUORUM,
-            Cause.OVERLOADED,
-            Cause.NOT_READY,
-            Cause.AUTH_REQUIRED,
-            Cause.AUTH_REFUSED,
-            Cause.NO_SUCH_DATABASE,
-            Cause.MISSING_OBJECT,
-            Cause.FORBIDDEN,
-            Cause.UNSUPPORTED,
-        ),
+        causes=(*USUAL_CAUSES, Cause.STARTING, Cause.NO_QUORUM, Cause.NO_SUCH_DATABASE),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=(TABLE,),
         options=_OPTIONS,

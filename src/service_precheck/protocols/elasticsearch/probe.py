@@ -24,6 +24,7 @@ from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
+from service_precheck.probing.causes import USUAL_CAUSES
 from service_precheck.probing.connections import try_tls_files
 from service_precheck.targets.options.security import CERT, wants_tls
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
@@ -102,18 +103,12 @@ SCHEMES = (
         ),
         logins=("Basic", "ApiKey", "Bearer", "client certificate"),
         causes=(
+            *USUAL_CAUSES,
             Cause.ALARM,
-            Cause.AUTH_REFUSED,
-            Cause.AUTH_REQUIRED,
-            Cause.FORBIDDEN,
-            Cause.MISSING_OBJECT,
             Cause.NO_LEADER,
-            Cause.NOT_READY,
-            Cause.OVERLOADED,
             Cause.READ_ONLY,
             Cause.STARTING,
             Cause.TOO_FEW,
-            Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=(INDEX,),

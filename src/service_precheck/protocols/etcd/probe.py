@@ -21,6 +21,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.grpc import StatusError
 from service_precheck.probing import connections, hosts
+from service_precheck.probing.causes import LOGIN_CAUSES, USUAL_CAUSES
 from service_precheck.targets.option import Option
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY
@@ -32,8 +33,7 @@ from .client import OWN_MESSAGE, Client
 # The key that etcd's own health check reads. It need not exist.
 _ANY_KEY = "health"
 # Every member would report these causes, so the probe does not try the other members.
-_OF_LOGINS = (Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN)
-_CLUSTER_WIDE = (*_OF_LOGINS, Cause.ALARM, Cause.MISSING_OBJECT)
+_CLUSTER_WIDE = (*LOGIN_CAUSES, Cause.ALARM, Cause.MISSING_OBJECT)
 # If several members do not serve, the error has the cause that comes first in this list.
 _PRIORITY = (
     Cause.NO_QUORUM,
@@ -200,19 +200,7 @@ SCHEMES = (
             "cluster's log"
         ),
         logins=("password", "client certificate"),
-        causes=(
-            Cause.NO_LEADER,
-            Cause.NO_QUORUM,
-            Cause.STARTING,
-            Cause.NOT_READY,
-            Cause.OVERLOADED,
-            Cause.ALARM,
-            Cause.AUTH_REQUIRED,
-            Cause.AUTH_REFUSED,
-            Cause.FORBIDDEN,
-            Cause.MISSING_OBJECT,
-            Cause.UNSUPPORTED,
-        ),
+        causes=(*USUAL_CAUSES, Cause.NO_LEADER, Cause.NO_QUORUM, Cause.STARTING, Cause.ALARM),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=(KEY,),
         options=_OPTIONS,

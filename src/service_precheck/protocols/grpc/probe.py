@@ -14,6 +14,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc, protobuf
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import unproven
+from service_precheck.probing.causes import USUAL_CAUSES
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.targets.options.security import TLS, TLS_OPTIONS, wants_tls
 from service_precheck.targets.target import Form, Scheme, Target
@@ -112,15 +113,7 @@ GRPC = Scheme(
     example="grpc://cart.shop.svc:50051#service=shop.Cart",
     cost="one connection and one call of the health service",
     logins=("metadata", "Bearer token"),
-    causes=(
-        Cause.NOT_READY,
-        Cause.MISSING_OBJECT,
-        Cause.UNSUPPORTED,
-        Cause.OVERLOADED,
-        Cause.AUTH_REQUIRED,
-        Cause.AUTH_REFUSED,
-        Cause.FORBIDDEN,
-    ),
+    causes=USUAL_CAUSES,
     # The probe reads no query, but the advice for `?service=NAME` must show the name.
     query=("service",),
     options=OPTIONS,

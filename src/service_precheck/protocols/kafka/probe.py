@@ -23,6 +23,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.addresses import host_port, is_address, is_name
 from service_precheck.net.attempt import Attempt
+from service_precheck.probing.causes import USUAL_CAUSES
 from service_precheck.probing.connections import try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options.readiness import BROKERS
@@ -245,18 +246,7 @@ SCHEMES = (
         example="kafka://kafka-0.kafka,kafka-1.kafka#topic=orders#min-isr=2",
         cost="a connection to each checked broker, and a few small requests",
         logins=(*MECHANISMS, BEARER),
-        causes=(
-            Cause.NO_LEADER,
-            Cause.NOT_READY,
-            Cause.TOO_FEW,
-            Cause.MISSING_OBJECT,
-            Cause.FORBIDDEN,
-            Cause.AUTH_REQUIRED,
-            Cause.AUTH_REFUSED,
-            Cause.UNSUPPORTED,
-            Cause.OVERLOADED,
-            Cause.UNEXPECTED_STATUS,
-        ),
+        causes=(*USUAL_CAUSES, Cause.NO_LEADER, Cause.TOO_FEW, Cause.UNEXPECTED_STATUS),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=(TOPIC,),
         options=OPTIONS,

@@ -29,6 +29,7 @@ from service_precheck.kubernetes.locate import locate, requirements
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.net.attempt import Attempt
 from service_precheck.probing import connections
+from service_precheck.probing.causes import USUAL_CAUSES
 from service_precheck.system import clock
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Form, Scheme, Target
@@ -232,18 +233,7 @@ SCHEMES = (
         example="kube://shop/service/cart",
         cost="one request for a list, then one watch that stays open",
         logins=("service account token", "client certificate", "token", "exec plugin"),
-        causes=(
-            Cause.MISSING_OBJECT,
-            Cause.NOT_READY,
-            Cause.TOO_FEW,
-            Cause.FAILED,
-            Cause.FORBIDDEN,
-            Cause.AUTH_REQUIRED,
-            Cause.AUTH_REFUSED,
-            Cause.OVERLOADED,
-            Cause.UNEXPECTED_STATUS,
-            Cause.UNSUPPORTED,
-        ),
+        causes=(*USUAL_CAUSES, Cause.TOO_FEW, Cause.FAILED, Cause.UNEXPECTED_STATUS),
         gone=(Cause.MISSING_OBJECT,),
         # Without it, the probe may check something other than the object, such as the endpoints of
         # a service.

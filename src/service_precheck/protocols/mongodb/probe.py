@@ -18,6 +18,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready, requires_login
 from service_precheck.net.attempt import Attempt
+from service_precheck.probing.causes import USUAL_CAUSES
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
@@ -215,19 +216,7 @@ SCHEMES = (
         example="mongodb://mongo-0.mongo,mongo-1.mongo/?replicaSet=rs0#role=primary",
         cost="a connection to each member that the probe needs, and a login on one of them",
         logins=("SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN (with TLS)"),
-        causes=(
-            Cause.MISSING_OBJECT,
-            Cause.NOT_READY,
-            Cause.STARTING,
-            Cause.NO_LEADER,
-            Cause.READ_ONLY,
-            Cause.TOO_FEW,
-            Cause.AUTH_REQUIRED,
-            Cause.AUTH_REFUSED,
-            Cause.FORBIDDEN,
-            Cause.UNSUPPORTED,
-            Cause.OVERLOADED,
-        ),
+        causes=(*USUAL_CAUSES, Cause.STARTING, Cause.NO_LEADER, Cause.READ_ONLY, Cause.TOO_FEW),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         query=QUERY,
         options=OPTIONS,

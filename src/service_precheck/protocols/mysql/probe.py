@@ -35,6 +35,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.probing import aws, sslcert
+from service_precheck.probing.causes import USUAL_CAUSES
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
@@ -306,21 +307,15 @@ SCHEMES = (
         cost="one connection and one login",
         logins=(*LOGINS, "auth_socket", "unix_socket"),
         causes=(
-            Cause.AUTH_REFUSED,
-            Cause.AUTH_REQUIRED,
+            *USUAL_CAUSES,
             Cause.FAILED,
-            Cause.FORBIDDEN,
-            Cause.MISSING_OBJECT,
             Cause.MIGRATION_PENDING,
             Cause.MIGRATION_FAILED,
             Cause.NO_QUORUM,
             Cause.NO_SUCH_DATABASE,
-            Cause.NOT_READY,
-            Cause.OVERLOADED,
             Cause.READ_ONLY,
             Cause.REPLICA_LAG,
             Cause.STARTING,
-            Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=(TABLE, COLUMN, QUERY),

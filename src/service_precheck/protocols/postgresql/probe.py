@@ -34,6 +34,7 @@ from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probing import aws, connections, sslcert
+from service_precheck.probing.causes import USUAL_CAUSES
 from service_precheck.system import clock
 from service_precheck.system.extras import CRYPTO, Requirement
 from service_precheck.targets.options import security
@@ -320,20 +321,14 @@ SCHEMES = (
             *("cert", "trust", "peer", "ident"),
         ),
         causes=(
+            *USUAL_CAUSES,
             Cause.STARTING,
             Cause.READ_ONLY,
             Cause.REPLICA_LAG,
-            Cause.OVERLOADED,
-            Cause.AUTH_REQUIRED,
-            Cause.AUTH_REFUSED,
             Cause.NO_SUCH_DATABASE,
-            Cause.MISSING_OBJECT,
             Cause.MIGRATION_PENDING,
             Cause.MIGRATION_FAILED,
-            Cause.NOT_READY,
             Cause.FAILED,
-            Cause.FORBIDDEN,
-            Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=(TABLE, COLUMN, EXTENSION, QUERY),

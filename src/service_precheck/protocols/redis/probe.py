@@ -26,6 +26,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
+from service_precheck.probing.causes import USUAL_CAUSES
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.readiness import LINK, ROLE, SENTINEL
@@ -270,23 +271,17 @@ _REDIS = Scheme(
     cost="one connection (two with a sentinel), and a few read-only commands",
     logins=("AUTH password", "AUTH user password"),
     causes=(
+        *USUAL_CAUSES,
         Cause.STARTING,
         Cause.READ_ONLY,
         Cause.REPLICA_LAG,
         Cause.NO_LEADER,
         Cause.NO_QUORUM,
-        Cause.OVERLOADED,
         Cause.ALARM,
-        Cause.AUTH_REQUIRED,
-        Cause.AUTH_REFUSED,
         Cause.NO_SUCH_DATABASE,
-        Cause.MISSING_OBJECT,
-        Cause.NOT_READY,
         Cause.FAILED,
-        Cause.FORBIDDEN,
         Cause.TOO_FEW,
         Cause.REDIRECT,
-        Cause.UNSUPPORTED,
     ),
     gone=(*NOBODY, Cause.MISSING_OBJECT),
     objects=(KEY,),
