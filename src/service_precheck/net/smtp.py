@@ -5,7 +5,6 @@ from contextlib import suppress
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.system import clock
 
 from . import unexpected
 from .stream import Stream
@@ -31,7 +30,7 @@ def leave(stream: Stream) -> None:
     """Send QUIT and wait a moment for the reply, or the server logs a lost connection."""
     with suppress(NotReady):
         stream.write(b"QUIT\r\n")
-        stream.deadline = min(stream.deadline, clock.monotonic() + QUIT_WAIT_SECONDS)
+        stream.hurry(QUIT_WAIT_SECONDS)
         stream.read_some()
 
 

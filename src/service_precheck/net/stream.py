@@ -129,6 +129,10 @@ class Stream:
                 self._sock.shutdown(socket.SHUT_WR)
         self._sock.close()
 
+    def hurry(self, duration: float) -> None:
+        """Let all further calls end within `duration` seconds, or at the deadline before that."""
+        self.deadline = min(self.deadline, clock.monotonic() + duration)
+
     def write(self, data: bytes) -> None:
         """Send all of `data`."""
         if self._tls is not None:

@@ -5,7 +5,6 @@ from contextlib import suppress
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.system import clock
 
 from .stream import Stream
 
@@ -22,7 +21,7 @@ def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
     `start` is the part of the reply that was already read. `tls` is the hint to show if the server
     replied in TLS.
     """
-    stream.deadline = min(stream.deadline, clock.monotonic() + READ_TIMEOUT_SECONDS)
+    stream.hurry(READ_TIMEOUT_SECONDS)
     with suppress(NotReady):
         while (
             len(start) < MAX_SHOWN_BYTES

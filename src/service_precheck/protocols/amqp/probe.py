@@ -37,7 +37,6 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
 from service_precheck.probing.connections import connect, try_tls_files
-from service_precheck.system import clock
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import NO_LOGIN, USER_ALONE
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
@@ -223,7 +222,7 @@ def _leave(client: Client, broker: Broker) -> str | None:
         return None
     if method == messages.BLOCKED:
         return printable(fields.short(), 200) or "the broker gives no reason"
-    client.stream.deadline = min(client.stream.deadline, clock.monotonic() + LINGER_SECONDS)
+    client.stream.hurry(LINGER_SECONDS)
     with suppress(NotReady):
         client.stream.read_some()
     return ""
@@ -231,7 +230,7 @@ def _leave(client: Client, broker: Broker) -> str | None:
 
 def _close_quietly(client: Client) -> None:
     """Close the AMQP connection. Ignore any error, because the verdict is already known."""
-    client.stream.deadline = min(client.stream.deadline, clock.monotonic() + CLOSE_TIMEOUT_SECONDS)
+    client.stream.hurry(CLOSE_TIMEOUT_SECONDS)
     with suppress(NotReady, ServerError):
         client.send(CONNECTION_CLOSE)
         client.expect(messages.CLOSE_OK)

@@ -23,7 +23,6 @@ from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import TlsSettings
 from service_precheck.probing import connections
 from service_precheck.probing.connections import connect_socket, tls_settings, try_tls_files
-from service_precheck.system import clock
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.security import TLS_OPTIONS, UNIX_SOCKET
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
@@ -192,7 +191,7 @@ def _judge(
         if spec.contains or spec.matches or spec.json:
             found += responses.check(response, seen, spec, connection.attempt)
         else:
-            connection.deadline = min(connection.deadline, clock.monotonic() + DRAIN_SECONDS)
+            connection.hurry(DRAIN_SECONDS)
             response.read_start(MAX_DRAIN_BYTES)
     return ready(", ".join((seen, *found)))
 

@@ -11,7 +11,6 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import unproven
 from service_precheck.net.http1 import Response
 from service_precheck.net.stream import Stream
-from service_precheck.system import clock
 from service_precheck.targets.options import json_rules
 
 from . import patterns
@@ -34,7 +33,7 @@ def explain_status(
     stream: Stream, response: Response, request: str, spec: Spec, logged_in: bool
 ) -> NotReady:
     """Return the exception for an unexpected status. It shows the first line of the body."""
-    stream.deadline = min(stream.deadline, clock.monotonic() + READ_TIMEOUT_SECONDS)
+    stream.hurry(READ_TIMEOUT_SECONDS)
     start = response.read_start(MAX_ERROR_BYTES)
     line = http1.first_line(start)
     detail = f" ({line})" if line else ""

@@ -9,7 +9,6 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked, port_only
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
-from service_precheck.system import clock
 from service_precheck.targets.options.security import USER_ALONE
 
 from .client import Client, Info, ServerError
@@ -93,8 +92,7 @@ def explain(error: ServerError, client: Client, user: str) -> NotReady:
 
 def _progress(client: Client) -> str:
     """Return the progress of a server that loads its data, or "" if it does not reply soon."""
-    stream = client.stream
-    stream.deadline = min(stream.deadline, clock.monotonic() + _PROGRESS_TIMEOUT_SECONDS)
+    client.stream.hurry(_PROGRESS_TIMEOUT_SECONDS)
     try:
         progress = Info(client.text("INFO")).progress()
     except NotReady, ServerError:

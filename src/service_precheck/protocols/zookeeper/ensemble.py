@@ -117,9 +117,8 @@ class SharedSession:
 
     def __exit__(self, *_: object) -> None:
         connections = [client.stream for client in self._clients]
-        limit = clock.monotonic() + CLOSE_TIMEOUT_SECONDS
         for connection in connections:
-            connection.deadline = min(connection.deadline, limit)
+            connection.hurry(CLOSE_TIMEOUT_SECONDS)
         with suppress(NotReady):
             if self._session.number:
                 # End the session. Otherwise, the ensemble would keep it for some seconds.

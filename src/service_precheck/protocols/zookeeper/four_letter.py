@@ -13,7 +13,6 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
-from service_precheck.system import clock
 
 SERVING = ("leader", "follower", "observer", "standalone")
 # The most bytes that a reply may have. Usually, it has about 500.
@@ -67,7 +66,7 @@ def _send_srvr(connection: Stream) -> bytes:
         raise blocked(Cause.CLOSED_EARLY, seen)
     # Wait until the server closes the connection. During its start, a server of version 3.8 may
     # leave the connection open.
-    connection.deadline = min(connection.deadline, clock.monotonic() + CLOSE_TIMEOUT_SECONDS)
+    connection.hurry(CLOSE_TIMEOUT_SECONDS)
     with suppress(NotReady):
         while connection.read_some():
             pass
