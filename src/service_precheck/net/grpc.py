@@ -144,16 +144,16 @@ class Client:
         if not content_type.startswith("application/grpc"):
             shown = printable(content_type, 60)
             kind = f"of type '{shown}'" if shown else "without a content type"
-            raise self._invalid(f"a reply {kind}, expected application/grpc")
+            raise self._stream.invalid(f"a reply {kind}, expected application/grpc")
         if not (status.isascii() and status.isdecimal() and len(status) < 4):
-            raise self._invalid("a reply without a gRPC status")
+            raise self._stream.invalid("a reply without a gRPC status")
         if code := int(status):
             raise self._status_error(code, response.fields.get("grpc-message", ""))
         body = response.body
         if body[:1] == b"\1":
             raise blocked(Cause.UNSUPPORTED, f"{self.peer} sent a compressed reply (gRPC)")
         if len(body) < 5 or int.from_bytes(body[1:5], "big") != len(body) - 5:
-            raise self._invalid("a reply that is not exactly one gRPC message")
+            raise self._stream.invalid("a reply that is not exactly one gRPC message")
         return body[5:]
 
     def _status_error(self, code: int, message: str) -> StatusError:
@@ -172,6 +172,3 @@ class Client:
             return blocked(Cause.PROTOCOL, seen)
         code, hint = _HTTP_ERRORS[status]
         return StatusError(Verdict(_CAUSES.get(code, Cause.NOT_READY), seen, hint), code, "")
-
-    def _invalid(self, what: str) -> NotReady:
-        return blocked(Cause.PROTOCOL, f"{self.peer} sent {what}")

@@ -347,7 +347,7 @@ class _Exchange:
                 raise blocked(Cause.CLOSED_EARLY, seen) from None
             reason = re.sub(r"bytearray\(b(.*)\)", r"\1", str(error), count=1)
             shown = printable(reason, MAX_SHOWN_CHARACTERS)
-            raise self._invalid(f"invalid HTTP: {shown}") from None
+            raise self.stream.invalid(f"invalid HTTP: {shown}") from None
         if isinstance(event, h11.Data):
             self._head_bytes = 0
         return event
@@ -356,11 +356,11 @@ class _Exchange:
         """Pass more data to h11, unless the headers or trailers so far exceed a limit."""
         unparsed, _ = self._h11.trailing_data
         if self._head_bytes >= MAX_HEAD_BYTES:
-            raise self._invalid(f"more than {MAX_HEAD_BYTES >> 10} KiB of headers")
+            raise self.stream.invalid(f"more than {MAX_HEAD_BYTES >> 10} KiB of headers")
         if unparsed.count(b"\n") > MAX_HEADERS:
-            raise self._invalid(f"more than {MAX_HEADERS} headers")
+            raise self.stream.invalid(f"more than {MAX_HEADERS} headers")
         if LONG_WHITE_SPACE.search(unparsed[-2 * _READ_BYTES :]):
-            raise self._invalid("a header with too much white space")
+            raise self.stream.invalid("a header with too much white space")
         if self.stream.proxy and not self.stream.origin:
             # Do not read beyond the reply to CONNECT. The next bytes belong to the tunnel.
             data = self.stream.read_until(b"\n", _READ_BYTES, "a header")
@@ -368,6 +368,3 @@ class _Exchange:
             data = self.stream.read_some(_READ_BYTES)
         self._head_bytes += len(data)
         self._h11.receive_data(data)
-
-    def _invalid(self, what: str) -> NotReady:
-        return blocked(Cause.PROTOCOL, f"{self.stream.peer} sent {what}")

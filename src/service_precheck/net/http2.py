@@ -250,7 +250,7 @@ class Connection:
         return blocked(_CAUSES.get(code, Cause.PROTOCOL), seen)
 
     def _invalid(self, what: str) -> NotReady:
-        return blocked(Cause.PROTOCOL, f"{self._stream.peer} sent {what} (HTTP/2)")
+        return self._stream.invalid(f"{what} (HTTP/2)")
 
 
 def _may_start_preface(head: bytes) -> bool:

@@ -50,4 +50,4 @@ def _read_reply(stream: Stream, request: str, expected: bytes) -> list[str]:
             raise blocked(cause, seen, "look for the reason in the mail server's log")
         if not rest.startswith("-"):
             return lines
-    raise blocked(Cause.PROTOCOL, f"{stream.peer} sent a reply of more than {MAX_LINES} lines")
+    raise stream.invalid(f"a reply of more than {MAX_LINES} lines")

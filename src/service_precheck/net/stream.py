@@ -129,6 +129,10 @@ class Stream:
                 self._sock.shutdown(socket.SHUT_WR)
         self._sock.close()
 
+    def invalid(self, what: str) -> NotReady:
+        """Return the error for a reply that breaks the protocol. `what` follows "PEER sent"."""
+        return blocked(Cause.PROTOCOL, f"{self.peer} sent {what}")
+
     def hurry(self, duration: float) -> None:
         """Let all further calls end within `duration` seconds, or at the deadline before that."""
         self.deadline = min(self.deadline, clock.monotonic() + duration)
@@ -166,8 +170,7 @@ class Stream:
         searched, what = 0, what or repr(mark)
         while (at := self._buffer.find(mark, searched, most)) < 0:
             if len(self._buffer) >= most:
-                seen = f"{self.peer} sent {most} bytes without the end of {what}"
-                raise blocked(Cause.PROTOCOL, seen)
+                raise self.invalid(f"{most} bytes without the end of {what}")
             searched = max(0, len(self._buffer) - len(mark) + 1)
             self._fill(what)
         return self._taken(at + len(mark))
@@ -256,8 +259,7 @@ class Stream:
     def upgrade(self, settings: TlsSettings, host: str) -> Session:
         """Start TLS and describe the session. Data before the handshake causes `protocol`."""
         if self._buffer:
-            seen = f"{self.peer} sent {len(self._buffer)} bytes before the TLS handshake"
-            raise blocked(Cause.PROTOCOL, seen)
+            raise self.invalid(f"{len(self._buffer)} bytes before the TLS handshake")
         channel = self.tls_client(settings, host)
         try:
             while not channel.shake_hands():

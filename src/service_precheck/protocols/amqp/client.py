@@ -131,8 +131,7 @@ class Client:
             if method not in (messages.BLOCKED, messages.UNBLOCKED):
                 expected = " or ".join("{}.{}".format(*wanted) for wanted in methods)
                 sent = "{}.{}".format(*method)
-                seen = f"{self.peer} sent method {sent} instead of {expected}"
-                raise blocked(Cause.PROTOCOL, seen)
+                raise self.stream.invalid(f"method {sent} instead of {expected}")
 
     def _read_method(self, what: str) -> tuple[tuple[int, int], Fields]:
         """Read the next method, and return it with its fields. Heartbeats are skipped."""
@@ -146,8 +145,7 @@ class Client:
                 raise blocked(Cause.PROTOCOL, f"{seen}; at most {MAX_FRAME_BYTES} are allowed")
             payload = self.stream.read_exactly(length + 1, "the whole frame")
             if payload[-1:] != messages.END:
-                seen = f"{self.peer} sent a frame without the byte that ends it"
-                raise blocked(Cause.PROTOCOL, seen)
+                raise self.stream.invalid("a frame without the byte that ends it")
             if kind == messages.METHOD:
                 fields = Fields(payload[:-1], self.peer)
                 return (fields.number(2), fields.number(2)), fields

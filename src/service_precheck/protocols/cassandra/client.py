@@ -10,8 +10,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from enum import IntEnum
 
-from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
 from service_precheck.net.fields import Reader, blob, integer, text
@@ -197,7 +196,7 @@ class Client:
             raise self._invalid(error) from error
 
     def _invalid(self, why: object) -> NotReady:
-        return blocked(Cause.PROTOCOL, f"{self.peer} sent an invalid reply: {why}")
+        return self._stream.invalid(f"an invalid reply: {why}")
 
 
 def _rows(body: Reader, columns: int) -> list[list[bytes]]:

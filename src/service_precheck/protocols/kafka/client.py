@@ -63,11 +63,9 @@ class Client:
         try:
             number, reply = reader.integer(4), read(reader)
         except ValueError as error:
-            seen = f"{self.peer} sent an invalid reply to {name}: {error}"
-            raise blocked(Cause.PROTOCOL, seen) from error
+            raise self.stream.invalid(f"an invalid reply to {name}: {error}") from error
         if number != self._count:
-            seen = f"{self.peer} sent a reply to {name} with the wrong correlation ID"
-            raise blocked(Cause.PROTOCOL, seen)
+            raise self.stream.invalid(f"a reply to {name} with the wrong correlation ID")
         return reply
 
     def load_versions(self) -> None:

@@ -7,8 +7,6 @@ type OP_MSG, which all servers since MongoDB 3.6 support.
 import struct
 from collections.abc import Mapping
 
-from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
@@ -66,10 +64,8 @@ class Client:
         message = start + self.stream.read_exactly(length - 4, "the whole reply")
         _, _, request, opcode, flags, section = _HEADER.unpack_from(message)
         if opcode != _OP_MSG or request != _REQUEST_ID or section:
-            seen = f"{self.peer} sent a message that is not a MongoDB reply (OP_MSG)"
-            raise blocked(Cause.PROTOCOL, seen)
+            raise self.stream.invalid("a message that is not a MongoDB reply (OP_MSG)")
         try:
             return bson.decode(message[_HEADER.size : -4 if flags & _CHECKSUM else None])
         except ValueError as error:
-            seen = f"{self.peer} sent a reply that is not valid BSON: {error}"
-            raise blocked(Cause.PROTOCOL, seen) from error
+            raise self.stream.invalid(f"a reply that is not valid BSON: {error}") from error

@@ -45,7 +45,7 @@ def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
     def answer(reply: dict[str, object], payload: bytes) -> dict[str, object]:
         number = reply.get("conversationId")
         if not isinstance(number, int):
-            raise blocked(Cause.PROTOCOL, f"{client.peer} sent no conversationId in the login")
+            raise client.stream.invalid("no conversationId in the login")
         command = {"saslContinue": 1, "conversationId": number, "payload": payload}
         return client.run(command, spec.source)
 

@@ -178,7 +178,7 @@ class Client:
         """Return the payload of the next packet. It has at least one byte."""
         size = self._read_header()
         if size > limit:
-            raise self._invalid(f"a packet of {size} bytes, which is too long")
+            raise self.stream.invalid(f"a packet of {size} bytes, which is too long")
         return self._read_payload(size)
 
     def send(self, payload: bytes) -> None:
@@ -225,7 +225,7 @@ class Client:
                 first = tuple(values)
             count += 1
             if count > MAX_ROWS_COUNTED:
-                raise self._invalid(f"more than {MAX_ROWS_COUNTED} rows")
+                raise self.stream.invalid(f"more than {MAX_ROWS_COUNTED} rows")
         self._idle = True
         return first
 
@@ -244,9 +244,9 @@ class Client:
         try:
             columns = Fields(head).length() if head[0] != LOCAL_INFILE else 0
         except ValueError as error:
-            raise self._invalid(_CUT_OFF) from error
+            raise self.stream.invalid(_CUT_OFF) from error
         if not 0 < columns <= max_columns:
-            raise self._invalid("a result without columns, or with too many")
+            raise self.stream.invalid("a result without columns, or with too many")
         names = []
         for _ in range(columns):
             definition = self.receive(left)
@@ -272,7 +272,7 @@ class Client:
         try:
             return [fields.value() for _ in range(count)]
         except ValueError as error:
-            raise self._invalid(_CUT_OFF) from error
+            raise self.stream.invalid(_CUT_OFF) from error
 
     def _skip_row(self, size: int) -> None:
         """Read a row without keeping it in memory. A long row continues in further packets."""
@@ -290,7 +290,7 @@ class Client:
 
     def _read_payload(self, size: int) -> bytes:
         if not size:
-            raise self._invalid("an empty packet")
+            raise self.stream.invalid("an empty packet")
         payload = self.stream.read_exactly(size, f"a packet of {size} bytes")
         if payload[0] != ERR:
             return payload
@@ -307,22 +307,19 @@ class Client:
             raise unexpected.explain(self.stream, header, "MySQL")
         payload = self._read_payload(size)
         if payload[0] != 10:
-            raise self._invalid(f"a greeting of version {payload[0]}")
+            raise self.stream.invalid(f"a greeting of version {payload[0]}")
         version, rest = until_nul(payload[1:])
         fields = Fields(rest)
         try:
             nonce, low, high, length = _GREETING.unpack(fields.take(_GREETING.size))
             nonce += fields.take(max(13, length - 8))
         except ValueError as error:
-            raise self._invalid("an incomplete greeting") from error
+            raise self.stream.invalid("an incomplete greeting") from error
         if not (low & Capability.PROTOCOL_41 and low & Capability.SECURE_CONNECTION):
             seen = f"{self.peer} only speaks the protocol from before MySQL 4.1"
             raise blocked(Cause.UNSUPPORTED, seen)
         plugin, _ = until_nul(fields.rest())
         return Greeting(version, high << 16 | low, nonce[:20], plugin)
-
-    def _invalid(self, what: str) -> NotReady:
-        return blocked(Cause.PROTOCOL, f"{self.peer} sent {what}")
 
 
 def _ends_result(packet: bytes) -> bool:

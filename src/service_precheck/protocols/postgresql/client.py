@@ -8,8 +8,7 @@ at any time.
 import re
 from contextlib import suppress
 
-from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
 from service_precheck.net.fields import Reader
@@ -206,7 +205,7 @@ class Client:
 
     def invalid(self, what: str) -> NotReady:
         """Return the error for a message that breaks the protocol."""
-        return blocked(Cause.PROTOCOL, f"{self.peer} sent {what}, which is not expected here")
+        return self._stream.invalid(f"{what}, which is not expected here")
 
     def _read_error(self, length: bytes) -> ServerError:
         """Read the rest of an ErrorResponse, which follows its length."""

@@ -76,8 +76,9 @@ class Client:
 
     def unexpected(self, command: str, reply: Value) -> NotReady:
         """Return the exception for a reply that the server should never send to this command."""
-        seen = f"{self.peer} sent an unexpected reply to {command}: {printable(repr(reply), 100)}"
-        return blocked(Cause.PROTOCOL, seen)
+        return self.stream.invalid(
+            f"an unexpected reply to {command}: {printable(repr(reply), 100)}"
+        )
 
 
 class Info:
@@ -167,7 +168,7 @@ def read_reply(stream: Stream, command: tuple[str, ...]) -> Value:
     if kind == b"$":
         return _bulk(stream, number, what)
     if number > MAX_ARRAY_LENGTH:
-        raise blocked(Cause.PROTOCOL, f"{stream.peer} sent {number} values in {what}")
+        raise stream.invalid(f"{number} values in {what}")
     return None if number < 0 else tuple(_member(stream, what) for _ in range(number))
 
 
@@ -175,8 +176,7 @@ def _member(stream: Stream, what: str) -> str | None:
     head = stream.read_until(b"\r\n", MAX_LINE_BYTES, what)[:-2]
     number = _number(head[1:])
     if head[:1] != b"$" or number is None or number > MAX_LINE_BYTES:
-        shown = printable(_text(head), 60)
-        raise blocked(Cause.PROTOCOL, f"{stream.peer} sent '{shown}' in {what}")
+        raise stream.invalid(f"'{printable(_text(head), 60)}' in {what}")
     return _bulk(stream, number, what)
 
 
@@ -187,7 +187,7 @@ def _bulk(stream: Stream, length: int, what: str) -> str | None:
         raise blocked(Cause.PROTOCOL, f"{stream.peer} announced {length} bytes for {what}")
     raw = stream.read_exactly(length + 2, what)
     if raw[-2:] != b"\r\n":
-        raise blocked(Cause.PROTOCOL, f"{stream.peer} sent more bytes than it announced for {what}")
+        raise stream.invalid(f"more bytes than it announced for {what}")
     return _text(raw[:-2])
 
 

@@ -106,7 +106,7 @@ class Client:
         padded = packet.ljust(size, b"\0")
         number, password_length, password, read_only = _CONNECT_RESPONSE.unpack_from(padded)
         if len(packet) not in (size - 1, size) or password_length != len(password):
-            raise blocked(Cause.PROTOCOL, f"{self.peer} sent an invalid reply to a session request")
+            raise self.stream.invalid("an invalid reply to a session request")
         opened = Session(number, password, read_only)
         if not opened.number and not known.number:
             raise blocked(Cause.PROTOCOL, f"{self.peer} opened a session without an ID")
@@ -129,7 +129,7 @@ class Client:
         self.stream.write(blob(struct.pack(">ii", xid, operation) + body))
         packet = self._read_packet("its reply")
         if len(packet) < _REPLY_HEADER.size or _REPLY_HEADER.unpack_from(packet)[0] != xid:
-            raise blocked(Cause.PROTOCOL, f"{self.peer} sent a reply to another request")
+            raise self.stream.invalid("a reply to another request")
         if code := _REPLY_HEADER.unpack_from(packet)[1]:
             raise ServerError(code)
 

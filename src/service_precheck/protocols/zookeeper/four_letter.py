@@ -59,8 +59,7 @@ def _send_srvr(connection: Stream) -> bytes:
     while not _is_enough(reply) and (more := connection.read_some()):
         reply += more
         if len(reply) > MAX_REPLY_BYTES:
-            seen = f"{connection.peer} sent more than {MAX_REPLY_BYTES} bytes in reply to srvr"
-            raise blocked(Cause.PROTOCOL, seen)
+            raise connection.invalid(f"more than {MAX_REPLY_BYTES} bytes in reply to srvr")
     if not reply:
         seen = f"{connection.peer} accepted the connection, then closed it without a reply"
         raise blocked(Cause.CLOSED_EARLY, seen)
