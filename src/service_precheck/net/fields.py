@@ -1,4 +1,8 @@
-"""The fields of Kafka's and Cassandra's messages: big-endian integers, strings and arrays."""
+"""The fields of binary messages.
+
+The integers, strings and arrays are big-endian, as Kafka and Cassandra write them. Protocols with
+other encodings build on `Reader.take`.
+"""
 
 # The most elements of an array, such as the partitions of a Kafka topic. An element can take up a
 # hundred times as much memory as it has bytes.
@@ -11,6 +15,11 @@ class Reader:
     def __init__(self, data: bytes) -> None:
         self._data = data
         self._offset = 0
+
+    @property
+    def left(self) -> int:
+        """The number of bytes that have not been read."""
+        return len(self._data) - self._offset
 
     def integer(self, size: int) -> int:
         """Read a signed integer of `size` bytes."""
@@ -28,7 +37,7 @@ class Reader:
         """Read the length of an array, and return its indexes. The caller reads the elements."""
         count = self.integer(4)
         # Each element has at least one byte, so there cannot be more elements than bytes.
-        if count > len(self._data) - self._offset:
+        if count > self.left:
             raise ValueError("an array is longer than the message")
         if count > MAX_ELEMENTS:
             raise ValueError(f"the message has an array of {count} elements")

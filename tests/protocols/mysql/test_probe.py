@@ -372,13 +372,13 @@ def test_lengths(number: int, after: bytes) -> None:
     text = pymysql.connections._lenenc_int(number)
     fields = Fields(text + after)
     assert fields.length() == number
-    assert fields.rest() == after
+    assert fields.take(fields.left) == after
 
 
 @given(st.binary(max_size=40))
 def test_garbage_in_fields(payload: bytes) -> None:
     """If a function reads a field from random bytes, it returns a value or raises ValueError."""
-    for read in ("length", "value", "rest"):
+    for read in ("length", "value"):
         with contextlib.suppress(ValueError):
             getattr(Fields(payload), read)()
 

@@ -17,6 +17,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
+from service_precheck.net.fields import Reader
 from service_precheck.net.sql import MAX_ALL_ROWS_BYTES
 from service_precheck.net.stream import Stream
 
@@ -108,24 +109,8 @@ class Greeting:
         return f"{'MariaDB' if self.mariadb else 'MySQL'} {printable(number, 40)}"
 
 
-class Fields:
+class Fields(Reader):
     """Reads the fields of a payload in order. Raises ValueError if the payload ends too early."""
-
-    def __init__(self, payload: bytes) -> None:
-        self._data = payload
-        self._position = 0
-
-    def take(self, count: int) -> bytes:
-        """Return the next `count` bytes."""
-        taken = self._data[self._position : self._position + count]
-        if len(taken) < count:
-            raise ValueError("the payload ends too early")
-        self._position += count
-        return taken
-
-    def rest(self) -> bytes:
-        """Return all bytes that are left."""
-        return self._data[self._position :]
 
     def length(self) -> int:
         """Return a length-encoded integer."""
@@ -143,8 +128,8 @@ class Fields:
         claim to be binary. Without its zero bytes, ASCII text is the same in all these encodings. A
         BIT value of 0 has only zero bytes, and keeps them.
         """
-        if self._data[self._position : self._position + 1] == bytes((NULL,)):
-            self._position += 1
+        if self._data.startswith(bytes((NULL,)), self._offset):
+            self.take(1)
             return None
         data = self.take(self.length())
         return (data.replace(b"\0", b"") or data).decode("utf-8", "replace")
@@ -318,7 +303,7 @@ class Client:
         if not (low & Capability.PROTOCOL_41 and low & Capability.SECURE_CONNECTION):
             seen = f"{self.peer} only speaks the protocol from before MySQL 4.1"
             raise blocked(Cause.UNSUPPORTED, seen)
-        plugin, _ = until_nul(fields.rest())
+        plugin, _ = until_nul(fields.take(fields.left))
         return Greeting(version, high << 16 | low, nonce[:20], plugin)
 
 
