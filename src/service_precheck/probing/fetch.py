@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
 from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import amending
 from service_precheck.targets.options.security import wants_tls
 from service_precheck.targets.target import Target
 
@@ -25,10 +25,6 @@ def fetch(
     tls = wants_tls(target)
     location = http1.Location("https" if tls else "http", target.host, target.port or 0, path)
     with connect(target, attempt, alpn="http/1.1") as stream:
-        try:
+        with amending(Cause.CLOSED_EARLY, when=not tls, hint=tls_hint):
             response = http1.request(stream, method, path, (*location.headers, *headers), tls_hint)
             return response, *response.read_body(max_bytes)
-        except NotReady as error:
-            if tls or error.verdict.cause != Cause.CLOSED_EARLY:
-                raise
-            raise NotReady(error.verdict.replace(hint=tls_hint)) from error

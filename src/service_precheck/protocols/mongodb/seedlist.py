@@ -12,7 +12,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.dns import message
 from service_precheck.net.dns.config import Config
 from service_precheck.net.dns.plan import plan
-from service_precheck.net.failures import unproven
+from service_precheck.net.failures import amending, unproven
 from service_precheck.targets.target import Target
 
 # A TXT record may set only these parameters.
@@ -45,15 +45,12 @@ def resolved(target: Target, attempt: Attempt) -> Target:
     refuse_ambiguous(target.host, config)
     name = target.host.removesuffix(".")
     service = dict(target.parameters).get("srvServiceName", "mongodb")
-    try:
+    # A Service may exist under its full name.
+    full = f"{name}.{config.zone or 'cluster.local'}"
+    hint = f"mongodb+srv:// does not use the search list; write the full name, such as {full}"
+    is_short = name.lower().endswith(".svc")
+    with amending(Cause.NAME_NOT_FOUND, when=is_short, hint=hint, inconclusive=True):
         records = _find(f"_{service}._tcp.{name}", message.SRV, attempt)
-    except NotReady as error:
-        if error.verdict.cause != Cause.NAME_NOT_FOUND or not name.lower().endswith(".svc"):
-            raise
-        full = f"{name}.{config.zone or 'cluster.local'}"
-        hint = f"mongodb+srv:// does not use the search list; write the full name, such as {full}"
-        # The Service may exist under its full name.
-        raise NotReady(error.verdict.replace(hint=hint, inconclusive=True)) from error
     hosts: list[tuple[str, int]] = []
     domain = name.partition(".")[2] if name.count(".") > 1 else name
     for record in sorted(records):

@@ -6,7 +6,7 @@ from functools import partial
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import InvalidInput, NotReady, blocked
+from service_precheck.core.errors import InvalidInput, blocked
 from service_precheck.core.secrets import keep_secret
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
@@ -42,15 +42,12 @@ def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> Verdi
         client = _open(target, connection, host)
         login = _login(target, str(client.info.get("nonce", "")))
         has_login = bool(login or target[security.CERT])
-        try:
+        seen = f"{client.peer} requires authentication"
+        hint = f"add {security.LOGIN}, #token-file=PATH or #creds-file=PATH"
+        with amending(
+            Cause.AUTH_REFUSED, when=not has_login, cause=Cause.AUTH_REQUIRED, seen=seen, hint=hint
+        ):
             client.log_in(login)
-        except NotReady as error:
-            if has_login or error.verdict.cause != Cause.AUTH_REFUSED:
-                raise
-            hint = f"add {security.LOGIN}, #token-file=PATH or #creds-file=PATH"
-            raise blocked(
-                Cause.AUTH_REQUIRED, f"{client.peer} requires authentication", hint
-            ) from error
         proven = ["the login" if has_login else f"clients ({security.NO_LOGIN})"]
         if target[JETSTREAM] or target[STREAM]:
             jetstream.check_leader(client)
