@@ -83,11 +83,8 @@ def _connect_again(
             raise
         return None
     connection.attempt, connection.deadline = attempt, attempt.deadline
-    try:
+    with connection.closing_on_error():
         current = [attempt.describe(host, address, port) for address in attempt.addresses(host)]
-    except BaseException:
-        connection.close()
-        raise
     if connection.peer in current:
         return connection
     connection.close()

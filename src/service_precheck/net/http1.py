@@ -231,11 +231,8 @@ def connect_through(proxy: Proxy, server: Location, attempt: Attempt) -> Stream:
     if server.scheme == "http":
         stream.origin = f"http://{server.authority}"
         return stream
-    try:
+    with stream.closing_on_error():
         request(stream, "CONNECT", server.tunnel, [("Host", server.tunnel)])
-    except BaseException:
-        stream.close()
-        raise
     stream.proxy, stream.received = None, False
     stream.peer = f"{printable(server.tunnel)} (through {stream.peer})"
     return stream

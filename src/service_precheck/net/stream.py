@@ -10,7 +10,8 @@ from __future__ import annotations
 
 import os
 import socket
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Self
 
 from service_precheck.core.causes import Cause
@@ -87,6 +88,15 @@ class Stream:
     def __exit__(self, *_: object) -> None:
         if self.attempt.kept is not self:
             self.close()
+
+    @contextmanager
+    def closing_on_error(self) -> Iterator[None]:
+        """Close the connection if the block fails, before a caller has taken it over."""
+        try:
+            yield
+        except BaseException:
+            self.close()
+            raise
 
     def keep(self, obstacle: NotReady) -> NotReady:
         """Keep the connection for the next attempt, because closing it would harm the server.

@@ -98,12 +98,9 @@ def connect(
             where = host_port(host, port)
             at = "" if where == connection.peer else f" at {connection.peer}"
             attempt.note(f"{listed_by} lists {where}{at}, which may get the credentials")
-    try:
-        if tls:
+    if tls:
+        with connection.closing_on_error():
             start_tls(connection, target, host, alpn)
-    except BaseException:
-        connection.close()
-        raise
     return connection
 
 

@@ -6,7 +6,6 @@ connection.
 """
 
 from collections.abc import Callable, Iterable
-from typing import Self
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -25,7 +24,7 @@ _MIN_REPLY_BYTES = 6
 
 
 class Client:
-    """A connection to one Kafka broker. Use it in a `with` block.
+    """Speaks to one Kafka broker over a stream, which the caller closes.
 
     `versions` contains the oldest and the newest version of each API that the broker supports. If
     the broker requires credentials and the target has none, `required_login` lists the login
@@ -40,12 +39,6 @@ class Client:
         self.versions: dict[int, tuple[int, int]] = {}
         self.required_login: tuple[str, ...] = ()
         self.cluster = messages.ClusterMetadata((), "", -1, ())
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.stream.close()
 
     def request[T](
         self, api: Api, body: bytes, read: Callable[[fields.Reader], T], version: int | None = None

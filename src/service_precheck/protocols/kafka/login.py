@@ -5,7 +5,6 @@ login mechanism. Each message of the login then travels in a SaslAuthenticate re
 defined in RFC 4616, and OAUTHBEARER in RFC 7628. The module `net.scram` implements SCRAM.
 """
 
-from contextlib import ExitStack
 from functools import partial
 
 from service_precheck.core.causes import Cause
@@ -74,19 +73,19 @@ class Connector:
             # broker must contain the name that this broker advertises.
             target, listed_by = target.without(SERVER_NAME), f"broker {host_port(*self.address)}"
         while True:
-            with ExitStack() as cleanup:
-                stream = connect(target, attempt, host, port, tls=self._tls, listed_by=listed_by)
-                client = cleanup.enter_context(Client(stream))
+            stream = connect(target, attempt, host, port, tls=self._tls, listed_by=listed_by)
+            with stream.closing_on_error():
+                client = Client(stream)
                 client.load_versions()
                 if self._spec.user or self._spec.mechanism:
                     if not self._log_in(client):
                         # The broker closes this connection. The next one uses another mechanism.
+                        stream.close()
                         continue
                 elif first:
                     client.required_login = self._required_login(client)
                 if first and not client.required_login:
                     client.load_metadata(self._spec.topics)
-                cleanup.pop_all()
                 return client
 
     def _required_login(self, client: Client) -> tuple[str, ...]:

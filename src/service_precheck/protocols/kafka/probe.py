@@ -67,7 +67,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     cached = cache.token
     connector = Connector(target, spec, attempt)
     try:
-        with connector.connect_first(attempt) as client:
+        client = connector.connect_first(attempt)
+        with client.stream:
             if client.required_login:
                 return _without_login(client, spec)
             check_cluster(client.peer, client.cluster, spec)
@@ -172,7 +173,7 @@ def _check_broker(
         seen = f"{advertised}, but {error.verdict.seen}"
         hint = _advertised_hint(error.verdict, broker.host, connector.address[0])
         raise NotReady(error.verdict.replace(seen=seen, hint=hint)) from error
-    with nullcontext() if is_first else client:
+    with nullcontext() if is_first else client.stream:
         if not client.is_broker(first.cluster.cluster_id, broker.node):
             hint = "give each broker its own address, not that of a shared proxy or Service"
             raise blocked(Cause.NOT_READY, f"{advertised}, but another broker answers there", hint)

@@ -55,11 +55,8 @@ class EnsembleMember:
         """Open a connection to the server, with TLS if the target requires it. Raises NotReady."""
         connection = connect_any(self.host, (self.address,), self.port, attempt)
         if wants_tls(target):
-            try:
+            with connection.closing_on_error():
                 start_tls(connection, target, self.host)
-            except BaseException:
-                connection.close()
-                raise
         return connection
 
     def find_mode(self, target: Target, attempt: Attempt) -> None:
@@ -148,11 +145,8 @@ class SharedSession:
 
     def _join(self, server: EnsembleMember, attempt: Attempt) -> Session:
         client = Client(server.connect(self._target, attempt))
-        try:
+        with client.stream.closing_on_error():
             self._session = self._open(server, client)
-        except BaseException:
-            client.stream.close()
-            raise
         # Later requests may use the time of the whole attempt.
         client.stream.deadline = self._attempt.deadline
         self._clients.append(client)
