@@ -43,7 +43,7 @@ def test_each_host_has_a_part_of_the_time() -> None:
             attempt.deadline -= left
         return host, port, round(left)
 
-    assert hosts.every(leaf, attempt, probe) == [("a", 1, 300), ("b", 2, 300), ("c", 3, 600)]
+    assert list(hosts.each(leaf, attempt, probe)) == [("a", 1, 300), ("b", 2, 300), ("c", 3, 600)]
 
 
 def first(causes: dict[str, str], final: tuple[str, ...] = ()) -> tuple[Verdict, str]:
@@ -62,7 +62,7 @@ def first(causes: dict[str, str], final: tuple[str, ...] = ()) -> tuple[Verdict,
         return ready(f"{host} serves")
 
     try:
-        return hosts.first(*three(), probe, final=final), probed
+        return next(hosts.each(*three(), probe, final=final)), probed
     except NotReady as error:
         return error.verdict, probed
 

@@ -11,10 +11,19 @@ from service_precheck.targets.target import NOBODY, Target
 type Probe[T] = Callable[[str, int, Attempt], T]
 
 
-def _results[T](
-    target: Target, attempt: Attempt, probe: Probe[T], priority: Sequence[str], final: Sequence[str]
+def each[T](
+    target: Target,
+    attempt: Attempt,
+    probe: Probe[T],
+    *,
+    priority: Sequence[str] = (),
+    final: Sequence[str] = (),
 ) -> Iterator[T]:
-    """Yield the result of each host that is ready. In the end, raise NotReady for the others."""
+    """Yield the result of `probe` for each host that is ready. `next` returns the first one.
+
+    After the last host, raise NotReady with a verdict that combines those of all other hosts. A
+    cause in `final` ends the search, because every other host would report the same cause.
+    """
     attempt.several_hosts = len(target.hosts) > 1
     obstacles = []
     for done, (host, port) in enumerate(target.hosts):
@@ -26,34 +35,6 @@ def _results[T](
             obstacles.append(error.verdict)
     if obstacles:
         raise combine(obstacles, priority)
-
-
-def first[T](
-    target: Target,
-    attempt: Attempt,
-    probe: Probe[T],
-    *,
-    priority: Sequence[str] = (),
-    final: Sequence[str] = (),
-) -> T:
-    """Return the result of `probe` for the first host that is ready.
-
-    If no host is ready, raise NotReady with a verdict that combines those of all hosts. A cause in
-    `final` ends the search, because every other host would report the same cause.
-    """
-    return next(_results(target, attempt, probe, priority, final))
-
-
-def every[T](
-    target: Target,
-    attempt: Attempt,
-    probe: Probe[T],
-    *,
-    priority: Sequence[str] = (),
-    final: Sequence[str] = (),
-) -> list[T]:
-    """Return the results of `probe` for all hosts, which must all be ready. See `first`."""
-    return list(_results(target, attempt, probe, priority, final))
 
 
 def combine(

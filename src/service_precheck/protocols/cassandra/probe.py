@@ -60,7 +60,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the hosts passes all checks. Raises NotReady."""
     connections.try_tls_files(target, attempt)
     check_host = partial(_check_host, target)
-    return hosts.first(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
+    return next(hosts.each(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE))
 
 
 def _check_host(

@@ -72,10 +72,10 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the hosts serves, or with `#member` all of them. Raises NotReady."""
     connections.try_tls_files(target, attempt, "h2")
     check_host = partial(_check_host, target)
+    found = hosts.each(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
     if target[MEMBER]:
-        found = hosts.every(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
-        return _compare(found)
-    _, verdict = hosts.first(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
+        return _compare(list(found))
+    _, verdict = next(found)
     return verdict
 
 

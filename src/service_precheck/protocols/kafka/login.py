@@ -61,7 +61,7 @@ class Connector:
 
         # All brokers have the same accounts, and may lock an account after several failed logins.
         # So do not try another broker after a refused login.
-        client = hosts.first(self._target, attempt, connect_to, final=(Cause.AUTH_REFUSED,))
+        client = next(hosts.each(self._target, attempt, connect_to, final=(Cause.AUTH_REFUSED,)))
         client.stream.deadline = attempt.deadline
         return client
 

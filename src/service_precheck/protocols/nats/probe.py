@@ -34,7 +34,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the servers meets all requirements."""
     connections.try_tls_files(target, attempt)
     _login(target, nonce="")  # Report unusable files even before a server is up.
-    return hosts.first(target, attempt, partial(_check_host, target), priority=_CAUSES)
+    return next(hosts.each(target, attempt, partial(_check_host, target), priority=_CAUSES))
 
 
 def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> Verdict:
