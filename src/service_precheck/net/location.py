@@ -4,7 +4,6 @@ The result has no fragment, because only browsers need one. It has no user eithe
 never accepts credentials from a server.
 """
 
-import re
 from urllib.parse import quote, urljoin, urlsplit
 
 from .addresses import host_port, is_address, is_name
@@ -12,8 +11,6 @@ from .http1 import PORTS, Location
 
 # These characters keep their meaning. All others could break the request line.
 _SAFE = "!#$%&'()*+,/:;=?@[]|"
-# Older versions of urllib ignore any text around the brackets of an IPv6 address.
-_IPV6_AUTHORITY = re.compile(r"\[[^]]+](:\d*)?")
 
 
 def follow(base: Location, reference: str) -> Location | None:
@@ -28,11 +25,7 @@ def follow(base: Location, reference: str) -> Location | None:
     except ValueError:
         return None
     scheme, host = url.scheme or base.scheme, url.hostname or ""
-    authority = url.netloc.rpartition("@")[2]
-    if "[" in authority:
-        is_valid = is_address(host) and bool(_IPV6_AUTHORITY.fullmatch(authority))
-    else:
-        is_valid = is_name(host)
+    is_valid = is_address(host) if "[" in url.netloc.rpartition("@")[2] else is_name(host)
     if scheme not in PORTS or not is_valid or port == 0:
         return None
     if base.host.lower() in (host, f"{host}."):
