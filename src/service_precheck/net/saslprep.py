@@ -5,8 +5,11 @@ Characters that are newer than Unicode 3.2 are not allowed.
 
 
 def prepared(text: str) -> str:
-    """Return `text` normalized (section 2). Raises ValueError if SASLprep does not allow it."""
-    if text and text.isascii() and text.isprintable():
+    """Return `text` normalized (section 2), or unchanged if SASLprep does not allow it.
+
+    PostgreSQL uses such a password as it is ("SCRAM-SHA-256 Authentication"). MongoDB refuses it.
+    """
+    if text.isascii() and text.isprintable():
         return text
     import stringprep  # noqa: PLC0415 most passwords need no tables
     import unicodedata  # noqa: PLC0415
@@ -28,10 +31,10 @@ def prepared(text: str) -> str:
         stringprep.in_table_c9,
     )
     if not normal or any(table(c) for table in prohibited for c in normal):
-        raise ValueError("a character that SASLprep does not allow")
+        return text
     if any(stringprep.in_table_d1(c) for c in normal):
         # RFC 3454 section 6: right-to-left text must begin and end with a right-to-left character.
         whole = stringprep.in_table_d1(normal[0]) and stringprep.in_table_d1(normal[-1])
         if not whole or any(stringprep.in_table_d2(c) for c in normal):
-            raise ValueError("a mix of text directions that SASLprep does not allow")
+            return text
     return normal

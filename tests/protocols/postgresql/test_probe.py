@@ -374,22 +374,16 @@ def test_saslprep(text: str) -> None:
 
 @pytest.mark.parametrize("text", ["\u0007", "\u0627\u0031", "\u00ad", "a\u0378", "\u0627a\u0627"])
 def test_saslprep_refuses(text: str) -> None:
-    """SASLprep rejects the passwords that RFC 4013 forbids.
-
-    PostgreSQL then uses the password without changes.
-    """
-    with pytest.raises(ValueError, match="SASLprep"):
-        saslprep.prepared(text)
+    """As in PostgreSQL, a password that RFC 4013 forbids keeps even its soft hyphens."""
+    password = f"{text}\u00ad"
+    assert saslprep.prepared(password) == password
 
 
 @pytest.mark.slow
 @given(st.text(max_size=30))
 def test_saslprep_is_idempotent(text: str) -> None:
     """Preparing a text with SASLprep a second time does not change it."""
-    try:
-        once = saslprep.prepared(text)
-    except ValueError:
-        return
+    once = saslprep.prepared(text)
     assert saslprep.prepared(once) == once
 
 

@@ -7,7 +7,6 @@ about 15,000 rounds of hashing.
 """
 
 import hashlib
-from contextlib import suppress
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked, cannot_log_in
@@ -55,9 +54,7 @@ def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
         if mechanism == "SCRAM-SHA-1":
             password = _digest(client, spec.user, password)
         else:
-            # No user has a password that SASLprep rejects, so the server will refuse it.
-            with suppress(ValueError):
-                password = keep_secret(saslprep.prepared(password))
+            password = keep_secret(saslprep.prepared(password))
         scram = Scram(mechanism, spec.user, password, client.peer)
         try:
             reply = start(scram.first())

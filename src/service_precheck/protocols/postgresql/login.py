@@ -7,7 +7,6 @@ documentation. The supported methods are `scram-sha-256` (also with channel bind
 """
 
 import hashlib
-from contextlib import suppress
 from enum import IntEnum
 
 from service_precheck.core.causes import Cause
@@ -153,9 +152,7 @@ def _send_password(server: Client, target: Target, method: int, data: bytes, pri
 
 def _run_scram(server: Client, mechanism: str, password: str) -> None:
     """Log in with SCRAM (RFC 7677). The server takes the user from the StartupMessage."""
-    # If SASLprep rejects a password, PostgreSQL uses it unchanged ("SCRAM-SHA-256 Authentication").
-    with suppress(ValueError):
-        password = saslprep.prepared(password)
+    password = saslprep.prepared(password)
     binding = b""
     if mechanism == _SCRAM_PLUS:
         binding = scram.server_end_point(server.certificate, server.peer)
