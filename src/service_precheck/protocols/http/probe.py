@@ -28,7 +28,6 @@ from service_precheck.targets.options.security import TLS_OPTIONS, UNIX_SOCKET
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import responses
-from .headers import check_header
 from .options import (
     BODY_CHECKS,
     EXPECT_HEADER,
@@ -187,9 +186,9 @@ def _judge(
         )
     seen = f"{request} returned {response.status}"
     with amending(when=is_doubtful, inconclusive=True):
-        found = [check_header(response, seen, expected) for expected in spec.headers]
+        found = [responses.check_header(response, seen, expected) for expected in spec.headers]
         if spec.contains or spec.matches or spec.json:
-            found += responses.check(response, seen, spec, connection.attempt)
+            found += responses.check_body(response, seen, spec, connection.attempt)
         else:
             connection.hurry(DRAIN_SECONDS)
             response.read_start(MAX_DRAIN_BYTES)

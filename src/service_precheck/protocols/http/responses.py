@@ -1,9 +1,12 @@
-"""Check that a response has the expected texts and values in its JSON, or explain its status."""
+"""Check that a response has the expected headers and content, or explain its status."""
 
+import base64
+import re
 from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secret_names import may_be_secret_header
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import http1
@@ -11,9 +14,9 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import unproven
 from service_precheck.net.http1 import Response
 from service_precheck.net.stream import Stream
+from service_precheck.system import isolated
 from service_precheck.targets.options import json_rules
 
-from . import patterns
 from .options import Spec
 
 MAX_BODY_BYTES = 65_536
@@ -27,6 +30,8 @@ _PLAIN_TO_TLS = (
     b"speaking plain http to an ssl-enabled server port",
     b"combination of host and port requires tls",
 )
+_REDIRECT_HINT = "the gate follows redirects; to check the redirect itself, add #status=3xx"
+_SEARCH = "service_precheck.system.regex:unmatched"
 
 
 def explain_status(
@@ -72,7 +77,33 @@ def _or_expect(response: Response, spec: Spec, hint: str = "") -> str:
     return f"{hint}; {option}" if hint else option
 
 
-def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[str]:
+def check_header(response: Response, seen: str, expected: str) -> str:
+    """Check one `NAME` or `NAME: VALUE`, and describe it. Raises NotReady, starting with `seen`.
+
+    The value must equal the whole header, or one of its parts between commas and semicolons. So
+    `application/json` matches `application/json; charset=utf-8`, but `up` does not match `backup`.
+    """
+    name, _, value = (part.strip() for part in expected.partition(":"))
+    values = [text for key, text in response.headers if key == name.lower()]
+    if not values:
+        is_redirect_meant = name.lower() == "location" and response.status < 300
+        hint = _REDIRECT_HINT if is_redirect_meant else ""
+        raise blocked(Cause.UNEXPECTED_BODY, f"{seen}, but has no header {name}", hint)
+    parts = {part.strip() for text in values for part in (text, *re.split("[,;]", text))}
+    if value and value not in parts:
+        actual = "another value" if may_be_secret_header(name) else _shown(values[0])
+        mismatch = f"its header {name} has {actual}, expected '{printable(value, 80)}'"
+        raise blocked(Cause.UNEXPECTED_BODY, f"{seen}, but {mismatch}")
+    return f"has the header {printable(expected, 120)}"
+
+
+def _shown(value: str) -> str:
+    """Quote a value. If it is a URL, leave out its credentials, parameters and fragment."""
+    public = re.sub(r"([?#]|;(?! )).*", r"\1...", re.sub("//[^/]*@", "//", value))
+    return f"the value '{printable(public, 80)}'"
+
+
+def check_body(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[str]:
     """Check the start of the body for the expected content, and describe it. Raises NotReady.
 
     A body may never end. So with only `#contains=`, stop reading as soon as all texts are found.
@@ -96,7 +127,7 @@ def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[s
         raise _unexpected(response, body, f"{seen}, but {where} not contain '{text}'", complete)
     # With a further character, `$` cannot match at the point where we have stopped reading.
     searched = bytes(body) if complete else bytes(body) + b"\0"
-    if spec.matches and (others := patterns.unmatched(spec.matches, searched, attempt)):
+    if spec.matches and (others := _unmatched(spec.matches, searched, attempt)):
         text = printable(others[0], 80)
         raise _unexpected(response, body, f"{seen}, but {where} not match '{text}'", complete)
     if spec.json and not complete:
@@ -109,6 +140,26 @@ def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[s
     if spec.json:
         found += _compare(response, bytes(body), seen, spec.json)
     return found
+
+
+def _unmatched(patterns: tuple[str, ...], body: bytes, attempt: Attempt) -> list[str]:
+    """Return the patterns that match nowhere in a UTF-8 body. Raises NotReady.
+
+    The search runs in a child process, because some patterns take minutes for some texts. Python's
+    `re` has no timeout, and stops all other threads meanwhile. That would defeat the gate's
+    timeout, and freeze the application of a monitor.
+    """
+    # Unlike escaped JSON, 64 KiB in Base64 always fit into the child's environment.
+    arguments = {"patterns": patterns, "encoded_text": base64.b64encode(body).decode()}
+    try:
+        return list(isolated.call(_SEARCH, arguments, attempt.deadline, attempt.is_abandoned))
+    except TimeoutError:
+        seen = f"the search for #matches= did not finish within {attempt.limit()}"
+        hint = "simplify the pattern; on a slow CPU, raise #attempt-timeout"
+        raise unproven(Cause.UNEXPECTED_BODY, seen, hint) from None
+    except ChildProcessError as error:
+        seen = f"the search for #matches= failed: its {error}"
+        raise unproven(Cause.LOCAL, seen, "check the memory limit") from None
 
 
 def _compare(response: Response, body: bytes, seen: str, rules: tuple[str, ...]) -> Iterator[str]:
