@@ -11,6 +11,7 @@ from service_precheck import reading
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.fields import blob
 from service_precheck.protocols.amqp import errors, messages
 from service_precheck.protocols.amqp.client import ServerError
 from service_precheck.system import clock
@@ -19,15 +20,11 @@ from service_precheck.system import clock
 def start(mechanisms: str = "PLAIN", *capabilities: str) -> bytes:
     """Return the message Connection.Start, in which a broker lists its login mechanisms and
     extensions."""
-    extensions = messages.nested({name: messages.flag(True) for name in capabilities})
-    properties = {
-        "product": messages.words("Warren"),
-        "version": messages.words("1.0"),
-        "capabilities": extensions,
-    }
+    extensions = dict.fromkeys(capabilities, True)
+    properties = {"product": "Warren", "version": "1.0", "capabilities": extensions}
     return messages.method(
         *(0, messages.START, b"\x00\x09", messages.table(properties)),
-        *(messages.long(mechanisms.encode()), messages.long(b"en_US")),
+        *(blob(mechanisms.encode()), blob(b"en_US")),
     )
 
 
@@ -138,9 +135,7 @@ def test_invalid_start(reply: bytes, cause: str, words: str, ask: Ask) -> None:
 def test_unknown_field_type(ask: Ask) -> None:
     """If a table contains a field of unknown type, the cause is `protocol`, because the probe
     cannot know where the field ends."""
-    reply = messages.method(
-        0, messages.START, b"\x00\x09", messages.long(messages.short("x") + b"?1")
-    )
+    reply = messages.method(0, messages.START, b"\x00\x09", blob(messages.short("x") + b"?1"))
     with Server(say(reply)) as server:
         verdict = ask(f"amqp://{server.address}")
     assert verdict.cause == "protocol"
@@ -157,16 +152,14 @@ def test_unnamed_broker(ask: Ask) -> None:
     fields = b"".join(
         messages.short(kind) + kind.encode() + bytes(size) for kind, size in sizes.items()
     )
-    fields += b"".join(
-        messages.short(kind) + kind.encode() + messages.long(b"abc") for kind in "SAFx"
-    )
+    fields += b"".join(messages.short(kind) + kind.encode() + blob(b"abc") for kind in "SAFx")
     reply = messages.method(
         0,
         messages.START,
         b"\x00\x09",
-        messages.long(fields),
-        messages.long(b""),
-        messages.long(b""),
+        blob(fields),
+        blob(b""),
+        blob(b""),
     )
     with Server(say(reply)) as server:
         verdict = ask(f"amqp://{server.address}")
@@ -446,7 +439,7 @@ def test_any_close(raw: bytes) -> None:
 @given(fields=st.dictionaries(st.text(max_size=20), st.text(max_size=100), max_size=8))
 def test_tables_round_trip(fields: dict[str, str]) -> None:
     """If an AMQP table is encoded and decoded again, it does not change."""
-    raw = messages.table({name: messages.words(value) for name, value in fields.items()})
+    raw = messages.table(fields)
     read = messages.Fields(messages.Fields(raw, "mq:5672").long(), "mq:5672").pairs()
     assert read == {name: value.encode() for name, value in fields.items()}
 

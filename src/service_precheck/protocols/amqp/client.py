@@ -6,6 +6,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked, cannot_log_in, port_only
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
+from service_precheck.net.fields import blob
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 
@@ -74,10 +75,9 @@ class Client:
                 # Unlike EXTERNAL, this was the gate's own choice.
                 raise cannot_log_in(seen, "add PLAIN to the broker's auth_mechanisms")
             raise blocked(Cause.UNSUPPORTED, seen)
-        extensions = (messages.REPORTS_REFUSAL, messages.REPORTS_ALARMS)
-        capabilities = messages.nested(dict.fromkeys(extensions, messages.flag(True)))
-        properties = {"product": messages.words("service-precheck"), "capabilities": capabilities}
-        login = messages.short(mechanism), messages.long(response), messages.short("en_US")
+        capabilities = {messages.REPORTS_REFUSAL: True, messages.REPORTS_ALARMS: True}
+        properties = {"product": "service-precheck", "capabilities": capabilities}
+        login = messages.short(mechanism), blob(response), messages.short("en_US")
         self.send(messages.method(0, messages.START_OK, messages.table(properties), *login))
         try:
             _, tune = self.expect(messages.TUNE)

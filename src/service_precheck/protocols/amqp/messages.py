@@ -9,10 +9,12 @@ at a time, so a deeply nested table cannot exhaust the memory.
 """
 
 import struct
+from collections.abc import Mapping
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net.fields import blob
 
 HEADER = b"AMQP\x00\x00\x09\x01"
 # The headers of AMQP 1.0: plain, before TLS, and before SASL (its sections 2.2, 5.2.1 and 5.3.1).
@@ -82,29 +84,18 @@ def raw(text: str) -> bytes:
     return text.encode("utf-8", "surrogateescape")
 
 
-def long(value: bytes) -> bytes:
-    """Encode a long string."""
-    return number(len(value), 4) + value
+def table(fields: Mapping[str, object]) -> bytes:
+    """Encode a table. Its values may be booleans, texts or other tables."""
+    return blob(b"".join(short(name) + _value(value) for name, value in fields.items()))
 
 
-def table(fields: dict[str, bytes]) -> bytes:
-    """Encode a table. `flag`, `words` and `nested` encode the values in it."""
-    return long(b"".join(short(name) + value for name, value in fields.items()))
-
-
-def flag(value: bool) -> bytes:
-    """Encode a boolean as a value in a table."""
-    return b"t" + number(value, 1)
-
-
-def words(text: str) -> bytes:
-    """Encode a text as a value in a table."""
-    return b"S" + long(raw(text))
-
-
-def nested(fields: dict[str, bytes]) -> bytes:
-    """Encode a table as a value in another table."""
-    return b"F" + table(fields)
+def _value(value: object) -> bytes:
+    if isinstance(value, bool):
+        return b"t" + number(value, 1)
+    if isinstance(value, str):
+        return b"S" + blob(raw(value))
+    assert isinstance(value, dict)
+    return b"F" + table(value)
 
 
 class Fields:
