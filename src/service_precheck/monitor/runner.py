@@ -17,7 +17,7 @@ from .changes import Listener
 from .folder import remove_unused
 from .health import Dependency, Health
 from .settings import MonitorSettings, Site
-from .store import Store
+from .store import Snapshot, Store
 from .tracking import Recorder
 from .worker import CACHE_SECONDS, LOCK, Worker, wait_until
 
@@ -62,21 +62,20 @@ class Runner:
         """Return fresh results of running workers. Without them, nothing is known or ready."""
         if not CAN_RUN_MONITOR:
             return Health(was_ready=True)
-        with suppress(OSError), closing(Store(self._settings)) as store:
-            store.open()
-            snapshot = store.read()
-            if snapshot.reports and not snapshot.probes.has_expired(clock.monotonic()):
-                return snapshot.health(self._settings)
+        snapshot = self._read_files()
+        if snapshot.reports and not snapshot.probes.has_expired(clock.monotonic()):
+            return snapshot.health(self._settings)
         return Health()
 
     def was_ready(self) -> bool:
         """Return True if this replica has been ready, even before its container restarted."""
-        if not CAN_RUN_MONITOR:
-            return False
+        return CAN_RUN_MONITOR and self._read_files().was_ready
+
+    def _read_files(self) -> Snapshot:
         with suppress(OSError), closing(Store(self._settings)) as store:
             store.open()
-            return store.read().was_ready
-        return False
+            return store.read()
+        return Snapshot()
 
     def start(self, *, with_checks: bool = True) -> Worker:
         """Return the worker of this process, and start it if necessary."""
