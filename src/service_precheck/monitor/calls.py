@@ -14,6 +14,8 @@ MAX_WINDOW_CALLS = 1000
 MAX_SECONDS = 86_400
 # The name of the tally for the application's own requests. No dependency can have it.
 REQUESTS = ""
+# News of a call reaches the watcher within this time.
+SHARING_SECONDS = 1.0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -146,12 +148,14 @@ class Tally:
         calls = (*self.hanging, *self.recent)
         return newest(calls, limits.window_calls, after=now - limits.window_seconds)
 
-    def since(self, start: float) -> Tally:
-        """Return this tally without the ended calls that began before a time."""
+    def after_outage(self, ended: float, now: float) -> Tally:
+        """Return this tally without the calls that an outage explains, which `ended` at a time."""
         return replace(
             self,
-            recent=tuple(call for call in self.recent if call.began >= start),
-            rejected=tuple(call for call in self.rejected if call.began >= start),
+            recent=tuple(call for call in self.recent if call.began >= ended),
+            rejected=tuple(call for call in self.rejected if call.began >= ended),
+            # At first, the hanging calls may have just returned.
+            hanging=() if now < ended + SHARING_SECONDS else self.hanging,
         )
 
     def abandoned(self, now: float) -> Tally:

@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 
 from service_precheck.core.causes import Cause
 
-from .calls import Call, CallLimits, Tally, failures
+from .calls import SHARING_SECONDS, Call, CallLimits, Tally, failures
 from .failure_rules import summarize_failures
 from .health import CallCounts, Condition, Dependency, Evidence
 
@@ -24,8 +24,6 @@ from .health import CallCounts, Condition, Dependency, Evidence
 TRIGGER_PAUSE_SECONDS = 1.0
 # If that probe hangs, report the failed calls without it after this time.
 CONFIRMATION_SECONDS = 1.5
-# News of a call reaches the watcher within this time.
-SHARING_SECONDS = 1.0
 
 REFUSALS = (Cause.REFUSED, Cause.OVERLOADED, Cause.AUTH_REFUSED)
 
@@ -67,10 +65,7 @@ def weighed(
         if now < evidence.outage_ended + CONFIRMATION_SECONDS:
             return replace(before, evidence=replace(evidence, probed=probed))
         evidence = replace(evidence, outage_ended=0.0, disputed_since=evidence.probe_began)
-    tally = tally.since(evidence.outage_ended)
-    if now < evidence.outage_ended + SHARING_SECONDS:
-        # These calls may have just returned.
-        tally = replace(tally, hanging=())
+    tally = tally.after_outage(evidence.outage_ended, now)
     calls = tally.window(rules.limits, now)
     evidence = replace(
         evidence,

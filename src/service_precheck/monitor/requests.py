@@ -13,7 +13,6 @@ from typing import Any
 from service_precheck.system import clock
 
 from .calls import REQUESTS, CallLimits, Result, Tally, failures, slow_successes
-from .degradation import SHARING_SECONDS
 from .failure_rules import summarize_failures
 from .health import Requests
 from .loop_watchdog import LoopWatchdog
@@ -181,10 +180,7 @@ def is_probe(path: str, agent: str) -> bool:
 
 def weigh_requests(before: Requests, tally: Tally, limits: CallLimits, now: float) -> Requests:
     """Return the numbers of the requests of all workers, and whether too many fail."""
-    tally = tally.since(before.outage_ended)
-    if now < before.outage_ended + SHARING_SECONDS:
-        # These requests may have just ended.
-        tally = replace(tally, hanging=())
+    tally = tally.after_outage(before.outage_ended, now)
     stalled = set(tally.hanging)
     ended = [call for call in tally.window(limits, now) if call not in stalled]
     return replace(
