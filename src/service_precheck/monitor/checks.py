@@ -12,7 +12,6 @@ import asyncio
 import inspect
 import threading
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady, blocked, origin
@@ -23,6 +22,8 @@ from service_precheck.system import clock, threads
 from service_precheck.targets.common_options import NAME
 from service_precheck.targets.groups import Group, GroupKind
 from service_precheck.targets.target import Form, Scheme, Target
+
+from .loop_watchdog import running_loop
 
 CHECK_TIMEOUT_SECONDS = 5.0
 LOOP_ADVICE = (
@@ -69,8 +70,7 @@ class Checks:
 
     def find_loop(self) -> None:
         """Run asynchronous checks in the caller's event loop, if there is one."""
-        with suppress(RuntimeError):
-            self._loop = asyncio.get_running_loop()
+        self._loop = running_loop() or self._loop
 
     def lacking_loop(self) -> list[str]:
         """Return the names of the checks that cannot run, because there is no event loop."""

@@ -42,10 +42,9 @@ HELP = {
         "The number of requests and tasks that have ended. The result is ok or failed."
     ),
     ("stalled_requests", "gauge"): "The number of requests and tasks that are stalled now.",
-    (
-        "requests_failing",
-        "gauge",
-    ): "1 if too many recent requests have failed or stalled, 0 if not.",
+    ("requests_failing", "gauge"): (
+        "1 if too many recent requests have failed or stalled, 0 if not."
+    ),
 }
 
 
@@ -66,14 +65,14 @@ class HealthCollector(Collector):
             metrics[name].add_sample(f"precheck_{name}{suffix}", labels, value)
 
         health = self._health
-        add("ready", "", {}, _gauge(health.status != Status.FAIL))
+        add("ready", "", {}, int(health.status != Status.FAIL))
         for severity in Severity:
-            add("severity", "", {"severity": severity}, _gauge(severity == health.severity))
+            add("severity", "", {"severity": severity}, int(severity == health.severity))
         totals = health.requests.totals
         add("requests", "_total", {"result": "ok"}, totals.calls - totals.failed)
         add("requests", "_total", {"result": "failed"}, totals.failed)
         add("stalled_requests", "", {}, health.requests.stalled)
-        add("requests_failing", "", {}, _gauge(health.requests.are_failing))
+        add("requests_failing", "", {}, int(health.requests.are_failing))
         # A name from the command line may contain bytes that are not UTF-8.
         named = {name.encode(errors="replace").decode(): d for name, d in health.by_name().items()}
         for label, dependency in named.items():
@@ -82,18 +81,14 @@ class HealthCollector(Collector):
         return iter(metrics.values())
 
 
-def _gauge(is_true: bool) -> int:
-    return 1 if is_true else 0
-
-
 def _samples(dependency: Dependency) -> Iterator[tuple[str, str, dict[str, str], float]]:
     """Yield the metric, the suffix, the labels and the value of each sample."""
-    yield "up", "", {}, _gauge(dependency.usable is True)
+    yield "up", "", {}, int(dependency.usable is True)
     for condition in Condition:
-        yield "state", "", {"state": condition}, _gauge(condition == dependency.condition)
+        yield "state", "", {"state": condition}, int(condition == dependency.condition)
     yield "probes", "_total", {"result": "ready"}, dependency.successes
     for cause, count in dependency.failures:
-        yield "cause", "", {"cause": cause}, _gauge(cause == dependency.cause)
+        yield "cause", "", {"cause": cause}, int(cause == dependency.cause)
         yield "probes", "_total", {"result": cause}, count
     yield "probe_seconds", "_count", {}, dependency.probes
     yield "probe_seconds", "_sum", {}, round(dependency.seconds, 6)

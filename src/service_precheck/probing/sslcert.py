@@ -41,9 +41,7 @@ _UNVERIFIED = (Cause.TLS_UNTRUSTED, Cause.TLS_EXPIRED, Cause.TLS_NAME, Cause.TLS
 def following(target: Target, probe: Callable[[Target], Verdict]) -> Verdict:
     """Run a probe with the options that the file in `#sslcert=` implies. Raises NotReady."""
     path = target[SSLCERT]
-    if not path or target[STARTTLS] == "off":
-        return probe(target)
-    if is_missing(path):
+    if not path or target[STARTTLS] == "off" or is_missing(path):
         return probe(target)
     if target[SSLKEY] or b"PRIVATE KEY-----" in read_bytes(path, MAX_FILE_BYTES):
         if allows_requiring_tls(target):

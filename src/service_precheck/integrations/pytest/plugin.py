@@ -35,12 +35,7 @@ def pytest_configure(config: pytest.Config) -> None:
     )
     with suppress(OSError):
         _terminals[config] = os.dup(2)
-
-
-def pytest_unconfigure(config: pytest.Config) -> None:
-    """Close the copy of standard error."""
-    if config in _terminals:
-        os.close(_terminals.pop(config))
+        config.add_cleanup(lambda: os.close(_terminals.pop(config)))
 
 
 @pytest.hookimpl(optionalhook=True)

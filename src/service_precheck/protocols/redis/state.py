@@ -250,12 +250,10 @@ def find_primary(client: Client, name: str) -> tuple[str, int]:
 def why_outdated(client: Client) -> str:
     """Return why the server's data may be outdated, as the end of a sentence, or an empty text."""
     try:
-        info = Info(client.text("INFO"))
-    except ServerError:
-        # Many users may not run INFO. For them, `not(...)` would otherwise never be ready.
-        return ""
+        info = _info_if_allowed(client)
     except NotReady:
         return ", but did not report its role"
-    if info.role == "replica" and info.text("master_link_status") != "up":
+    # Many users may not run INFO. For them, `not(...)` would otherwise never be ready.
+    if info and info.role == "replica" and info.text("master_link_status") != "up":
         return f", but has no link to its primary {info.upstream}"
     return ""
