@@ -11,41 +11,28 @@ from service_precheck.net.connect import connect_unix
 from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import TlsSettings
-from service_precheck.targets.options import proxies
-from service_precheck.targets.options.security import (
-    ALPN,
-    CA,
-    CERT,
-    INSECURE,
-    MIN_DAYS,
-    MIN_TLS,
-    SERVER_NAME,
-    UNIX_SOCKET,
-    VERIFY_CA,
-    cert_key_option,
-    wants_tls,
-)
+from service_precheck.targets.options import proxies, security
 from service_precheck.targets.target import Target
 
 
 def tls_settings(target: Target, alpn: str = "") -> TlsSettings:
     """Return the TLS settings of a target. `alpn` is the protocol to offer without `#alpn=`."""
-    named = target[ALPN]
+    named = target[security.ALPN]
     offered = named
     if alpn and not named:
         offered = (alpn,)
     return TlsSettings(
-        ca=target[CA],
-        server_name=target[SERVER_NAME],
-        min_days=target[MIN_DAYS],
+        ca=target[security.CA],
+        server_name=target[security.SERVER_NAME],
+        min_days=target[security.MIN_DAYS],
         alpn=offered,
-        cert=target[CERT],
-        key=target[cert_key_option(target)],
-        insecure=target[INSECURE],
-        verify_ca=target.is_set(VERIFY_CA),
+        cert=target[security.CERT],
+        key=target[security.cert_key_option(target)],
+        insecure=target[security.INSECURE],
+        verify_ca=target.is_set(security.VERIFY_CA),
         alpn_optional=not named,
         common_name=target.scheme.common_name,
-        key_option=cert_key_option(target).name,
+        key_option=security.cert_key_option(target).name,
     )
 
 
@@ -76,16 +63,16 @@ def connect(
     domain is a full name, too. Any other host may be a Service's short name, which somebody else
     could own on the Internet.
     """
-    has_socket = target.scheme.has(UNIX_SOCKET) and target[UNIX_SOCKET]
+    has_socket = target.scheme.has(security.UNIX_SOCKET) and target[security.UNIX_SOCKET]
     uses_socket = has_socket and not host
     if not host:
         host = target.host
     elif listed_by:
         host = _listed_name(host, target.host)
     port = port or target.port or 0
-    tls = wants_tls(target) if tls is None else tls
+    tls = security.wants_tls(target) if tls is None else tls
     if uses_socket:
-        connection = connect_socket(target, target[UNIX_SOCKET], attempt)
+        connection = connect_socket(target, target[security.UNIX_SOCKET], attempt)
     elif proxies.PROXY in target.scheme.options:
         plain = "h2c" if alpn == "h2" else "http"
         scheme = "https" if tls else plain
@@ -139,7 +126,7 @@ def _way_to_plain_text(target: Target) -> str:
 
 def require_tls_version(target: Target, peer: str, version: str) -> None:
     """Raise NotReady (`unsupported`) if `#min-tls=` forbids a version such as "TLSv1.2"."""
-    if target[MIN_TLS] == "1.3" and version == "TLSv1.2":
+    if target[security.MIN_TLS] == "1.3" and version == "TLSv1.2":
         seen = f"{peer} uses TLS 1.2, but the target requires TLS 1.3"
         raise blocked(Cause.UNSUPPORTED, seen, "enable TLS 1.3 on the server")
 
@@ -149,7 +136,7 @@ def try_tls_files(target: Target, attempt: Attempt, alpn: str = "") -> None:
 
     `alpn` is the argument for `connect`, which then need not read the files again.
     """
-    if target.has(CA) or target.has(CERT):
+    if target.has(security.CA) or target.has(security.CERT):
         from service_precheck.net.tls import refuse_pipes  # noqa: PLC0415 loads ssl
 
         settings = tls_settings(target, alpn)

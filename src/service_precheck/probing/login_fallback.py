@@ -14,16 +14,11 @@ from service_precheck.core.secrets import NO_PASSWORD
 from service_precheck.core.text import ECHO_ADDS_LINE_BREAK
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets.options.security import (
-    MECHANISM,
-    PASSWORD_ENV,
-    PASSWORD_FILE,
-    USER,
-)
+from service_precheck.targets.options import security
 from service_precheck.targets.target import Target
 
 # The options that make a probe log in. A client certificate belongs to TLS, so it stays.
-_LOGIN_OPTIONS = (USER, PASSWORD_FILE, PASSWORD_ENV, MECHANISM)
+_LOGIN_OPTIONS = (security.USER, security.PASSWORD_FILE, security.PASSWORD_ENV, security.MECHANISM)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -42,8 +37,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 def _line_break_hint(target: Target) -> str:
     """Return a hint if the password ends with a line break, which nobody sees in a variable."""
     password = target.password.reveal()
-    if target.has(PASSWORD_ENV):
-        password = os.environ.get(target[PASSWORD_ENV], "")
+    if target.has(security.PASSWORD_ENV):
+        password = os.environ.get(target[security.PASSWORD_ENV], "")
     if not password.endswith("\n"):
         return ""
     return f"the password ends with a line break; {ECHO_ADDS_LINE_BREAK}"

@@ -41,24 +41,11 @@ from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import NO_LOGIN, USER_ALONE
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import messages
+from . import messages, options
 from .client import CHANNEL, Client, ServerError
 from .errors import explain, explain_channel
 from .messages import Broker
-from .options import (
-    ALARMS,
-    EXCHANGE,
-    NEED_LOGIN,
-    OPTIONS,
-    QUERY,
-    QUEUE,
-    TLS_ONLY,
-    check,
-    follow,
-    is_external,
-    notes,
-    possible_vhosts,
-)
+from .options import ALARMS, EXCHANGE, QUEUE
 
 CONNECTION_CLOSE = messages.method(
     0, messages.CLOSE, messages.number(200, 2), messages.short("done"), bytes(4)
@@ -85,7 +72,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if isinstance(attempt.kept, Stream):
         _wait_for_alarm(attempt.kept, attempt)
     last_try, missing = attempt.state(_LastTry), []
-    for vhost in sorted(possible_vhosts(target), key=lambda name: name != last_try.vhost):
+    for vhost in sorted(options.possible_vhosts(target), key=lambda name: name != last_try.vhost):
         last_try.vhost = vhost
         try:
             with connect(target, attempt) as connection:
@@ -119,7 +106,7 @@ def _check(target: Target, client: Client, password: str, vhost: str) -> Verdict
         broker = client.start()
     if broker is None:
         return _verdict_on_version_1(target, client.peer)
-    if is_external(target):
+    if options.is_external(target):
         client.log_in(broker, "EXTERNAL", b"")
     elif user and not password:
         seen = f"{client.peer} requires a password for {user}"
@@ -165,7 +152,7 @@ def _verdict_on_version_1(target: Target, peer: str) -> Verdict:
         raise blocked(Cause.UNSUPPORTED, seen, hint)
     warning = "with AMQP 1.0, the gate checks only that the broker answers, and not the login"
     verdict = Verdict(None, seen, warning=warning)
-    if target.login_user or is_external(target):
+    if target.login_user or options.is_external(target):
         return verdict.replace(login_unchecked=True, login_reason=seen)
     return verdict
 
@@ -259,13 +246,13 @@ _AMQP = Scheme(
     ),
     gone=(*NOBODY, Cause.MISSING_OBJECT),
     objects=(QUEUE, EXCHANGE),
-    options=OPTIONS,
-    needs_login=NEED_LOGIN,
-    query=QUERY,
+    options=options.OPTIONS,
+    needs_login=options.NEED_LOGIN,
+    query=options.QUERY,
     port=default_port("amqp"),
-    check=check,
-    follow=follow,
-    notes=notes,
+    check=options.check,
+    follow=options.follow,
+    notes=options.notes,
     common_name=True,
     databases=True,
     token_as_user=False,
@@ -275,7 +262,7 @@ SCHEMES = (
     _AMQP.over_tls(
         "amqps",
         "amqps://mq#mechanism=external#cert=/tls/tls.crt#key=/tls/tls.key",
-        TLS_ONLY,
+        options.TLS_ONLY,
         logins=("PLAIN", "EXTERNAL"),
         port=default_port("amqps"),
     ),

@@ -10,14 +10,8 @@ from service_precheck.core.secrets import keep_secret
 from service_precheck.net.grpc import Metadata
 from service_precheck.system.files import read_secret
 from service_precheck.targets.option import Option
+from service_precheck.targets.options import security
 from service_precheck.targets.options.proxies import PROXY
-from service_precheck.targets.options.security import (
-    ALPN,
-    METADATA_FILE,
-    ON_AUTH_REFUSED,
-    TOKEN_FILE,
-    register_header_secrets,
-)
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import NAMED_PATH_SHAPE, TEXT, ValueKind, read_secret_path
 
@@ -28,7 +22,7 @@ _RESERVED = frozenset(("content-type", "te", "user-agent", "connection", "host")
 
 
 def _read_metadata(text: str) -> str:
-    register_header_secrets(text.partition(":")[2].strip())
+    security.register_header_secrets(text.partition(":")[2].strip())
     return text
 
 
@@ -65,19 +59,19 @@ OPTIONS = (
     SERVICE,
     AUTHORITY,
     METADATA,
-    METADATA_FILE.replace(
+    security.METADATA_FILE.replace(
         kind=ValueKind(NAMED_PATH_SHAPE, _read_metadata_file),
         meaning="a metadata entry to send, with its value in a file",
     ),
-    TOKEN_FILE,
-    ON_AUTH_REFUSED,
+    security.TOKEN_FILE,
+    security.ON_AUTH_REFUSED,
     PROXY,
 )
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. Their texts never show a metadata value."""
-    names = [text.partition("=")[0] for text in target[METADATA_FILE]]
+    names = [text.partition("=")[0] for text in target[security.METADATA_FILE]]
     for text in target[METADATA]:
         name, colon, value = text.partition(":")
         names.append(name)
@@ -87,10 +81,10 @@ def check(target: Target) -> Iterator[InvalidInput]:
             error = f"the value of {name} is missing"
         if error:
             yield InvalidInput(f"in #metadata=, {error}", "use #metadata=NAME: VALUE")
-    if target[TOKEN_FILE] and "authorization" in names:
+    if target[security.TOKEN_FILE] and "authorization" in names:
         advice = "keep either #token-file= or the metadata entry authorization"
         yield InvalidInput("the target has more than one kind of credentials", advice)
-    if target.scheme.has(ALPN) and any(name != "h2" for name in target[ALPN]):
+    if target.scheme.has(security.ALPN) and any(name != "h2" for name in target[security.ALPN]):
         yield InvalidInput("gRPC uses only HTTP/2 (h2)", "remove #alpn=")
 
 
@@ -103,10 +97,10 @@ def metadata(target: Target) -> Metadata:
     for text in target[METADATA]:
         name, _, value = text.partition(":")
         fields.append((name, value.strip()))
-    for text in target[METADATA_FILE]:
+    for text in target[security.METADATA_FILE]:
         name, _, path = text.partition("=")
-        fields.append((name, register_header_secrets(read_secret(path))))
-    if path := target[TOKEN_FILE]:
+        fields.append((name, security.register_header_secrets(read_secret(path))))
+    if path := target[security.TOKEN_FILE]:
         fields.append(("authorization", f"Bearer {read_secret(path)}"))
     for name, value in fields:
         if error := _error(name, value):

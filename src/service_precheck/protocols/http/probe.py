@@ -27,19 +27,8 @@ from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.security import TLS_OPTIONS, UNIX_SOCKET
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import responses
-from .options import (
-    BODY_CHECKS,
-    EXPECT_HEADER,
-    METHOD,
-    OPTIONS,
-    Redirects,
-    Spec,
-    check,
-    extra_headers,
-    is_secret,
-    read_body,
-)
+from . import options, responses
+from .options import Redirects, Spec
 
 Headers = list[tuple[str, str]]
 MAX_REDIRECTS = 10
@@ -60,8 +49,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 def check_endpoint(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
     """Check `spec`, with the credentials and the TLS options of `target`. Raises NotReady."""
     try_tls_files(target, attempt, "http/1.1")
-    location, method = spec.location, target[METHOD]
-    headers, body = extra_headers(target), read_body(target)
+    location, method = spec.location, target[options.METHOD]
+    headers, body = options.extra_headers(target), options.read_body(target)
     trusted = True
     visited: set[tuple[str, Location]] = set()
     while True:
@@ -74,7 +63,7 @@ def check_endpoint(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
             response = _request(spec, connection, method, location, headers, body)
             redirect = _redirect(spec, response, location, request)
             if redirect is None:
-                logged_in = any(is_secret(name) for name, _ in headers)
+                logged_in = any(options.is_secret(name) for name, _ in headers)
                 return _judge(spec, connection, response, request, logged_in)
         # Once a redirect has led to another origin, send no more credentials, even if a later
         # redirect leads back. Such a detour may be an attack.
@@ -203,10 +192,10 @@ _HTTP = Scheme(
     not_proves="that the services behind the endpoint work, unless the endpoint checks them",
     example="http://api.shop.svc/healthz#json=status:UP",
     gone=(*NOBODY, Cause.MISSING_OBJECT, Cause.UNEXPECTED_BODY),
-    looks_inside=lambda target: any(map(target.has, (*BODY_CHECKS, EXPECT_HEADER))),
-    options=OPTIONS,
+    looks_inside=lambda target: any(map(target.has, (*options.BODY_CHECKS, options.EXPECT_HEADER))),
+    options=options.OPTIONS,
     port=default_port("http"),
-    check=check,
+    check=options.check,
 )
 SCHEMES = (
     _HTTP,

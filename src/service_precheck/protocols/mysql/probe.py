@@ -38,32 +38,15 @@ from service_precheck.probing import aws, sslcert
 from service_precheck.probing.causes import USUAL_CAUSES
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.system import clock
-from service_precheck.targets.options import credentials
+from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.readiness import creatable
 from service_precheck.targets.options.schema import COLUMN, PRIVILEGE, TABLE
-from service_precheck.targets.options.security import (
-    BEHIND_PROXY,
-    INSECURE,
-    NO_LOGIN,
-    UNIX_SOCKET,
-    note_unchecked_database,
-)
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import abandoned, errors, schema, state, tls
+from . import abandoned, errors, options, schema, state, tls
 from .client import Client, ServerError
 from .login import LOGINS, UNKNOWN_USER, Login, log_in_as_unknown_user
-from .options import (
-    GALERA,
-    NEED_LOGIN,
-    NO_KEY_RETRIEVAL,
-    OPTIONS,
-    QUERY,
-    READ_SCHEMA,
-    Spec,
-    check,
-    follow,
-)
+from .options import GALERA, NO_KEY_RETRIEVAL, QUERY, Spec
 from .session import MySqlSession
 
 # For each server, the number of successive logins that ended without a result.
@@ -165,13 +148,13 @@ def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
     if spec.tls == "require":
         tls.start_tls(target, server, checked=True)
     refusal = log_in_as_unknown_user(server, _unknown_user(target))
-    seen = f"{server.peer} handles logins ({server.greeting.product}; {NO_LOGIN})"
+    seen = f"{server.peer} handles logins ({server.greeting.product}; {security.NO_LOGIN})"
     if refusal is None:
         return ready(seen)
     if not errors.refuses_login(refusal):
         raise refusal
     if "ProxySQL Error" in refusal.message:
-        seen = f"{server.peer} is a proxy that handles logins; {BEHIND_PROXY}"
+        seen = f"{server.peer} is a proxy that handles logins; {security.BEHIND_PROXY}"
     return requires_login(seen)
 
 
@@ -190,13 +173,13 @@ def _log_in(target: Target, spec: Spec, server: Client, password: str) -> None:
     encrypted = spec.tls == "require" or (spec.tls == "prefer" and server.greeting.tls)
     if encrypted:
         tls.start_tls(target, server, checked=spec.tls == "require")
-    local = bool(target[UNIX_SOCKET])
+    local = bool(target[security.UNIX_SOCKET])
     Login(
         server,
         target.login_user,
         password,
         private=encrypted or local,
-        trusted=local or (spec.tls == "require" and not target[INSECURE]),
+        trusted=local or (spec.tls == "require" and not target[security.INSECURE]),
         forbids_key=target[NO_KEY_RETRIEVAL],
     ).run()
 
@@ -216,7 +199,7 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> str:
         proven.append(state.check_writable(server, variables))
     elif spec.role:
         proven.append(state.check_replication(server, spec.max_lag))
-    if any(map(target.has, READ_SCHEMA)):
+    if any(map(target.has, options.READ_SCHEMA)):
         proven += _check_schema(target, MySqlSession(server, spec.database, attempt), attempt)
     if not proven and not _allows_test_query(server):
         proven.append("accepts the login, but does not allow SELECT 1")
@@ -319,14 +302,14 @@ SCHEMES = (
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=(TABLE, COLUMN, QUERY),
-        options=OPTIONS,
-        needs_login=NEED_LOGIN,
+        options=options.OPTIONS,
+        needs_login=options.NEED_LOGIN,
         port=default_port("mysql"),
         databases=True,
         token_as_user=False,
-        check=check,
-        follow=follow,
-        notes=note_unchecked_database,
+        check=options.check,
+        follow=options.follow,
+        notes=security.note_unchecked_database,
         requires=aws.requirements,
         common_name=True,
         finish_handshake=finish_handshake,

@@ -34,19 +34,9 @@ from service_precheck.targets.options.security import TLS_OPTIONS_BESIDE_KEY, US
 from service_precheck.targets.requirements import Must
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import errors, state
+from . import errors, options, state
 from .client import Client, ServerError
-from .options import (
-    CLUSTER,
-    KEY,
-    OPTIONS,
-    check,
-    checks_only_sentinel,
-    database,
-    follow,
-    notes,
-    sentinel_login,
-)
+from .options import CLUSTER, KEY
 
 # The most redirections to follow for one key. A slot that moves between two nodes needs two.
 MAX_REDIRECTIONS = 3
@@ -126,7 +116,7 @@ def _log_in(target: Target, client: Client) -> str:
 
 def _ask_sentinel(target: Target, client: Client) -> tuple[str, int]:
     """Return the host and port of the primary that the sentinel watches. Raises NotReady."""
-    login = sentinel_login(target)
+    login = options.sentinel_login(target)
     try:
         if login:
             _log_in(login, client)
@@ -157,14 +147,14 @@ def _check_server(target: Target, client: Client, host: str) -> str:
 
 
 def _prove(target: Target, client: Client, host: str) -> list[str]:
-    if checks_only_sentinel(target):
+    if options.checks_only_sentinel(target):
         if _has_login(target):
             seen = "the credentials are for the primary, whose name is unknown"
             raise cannot_log_in(seen, "add #sentinel=NAME")
         return [state.check_sentinel(client)]
     role = "primary" if target[SENTINEL] else target[ROLE]
     proofs = [_log_in(target, client)] if _has_login(target) else []
-    if number := database(target):
+    if number := options.database(target):
         client.call("SELECT", str(number))
         proofs.append(f"has database {number}")
     proofs += _ping(target, client, must_write=role == "primary" or target.expects_writes)
@@ -285,12 +275,12 @@ _REDIS = Scheme(
     ),
     gone=(*NOBODY, Cause.MISSING_OBJECT),
     objects=(KEY,),
-    options=OPTIONS,
+    options=options.OPTIONS,
     port=default_port("redis"),
     databases=True,
-    check=check,
-    follow=follow,
-    notes=notes,
+    check=options.check,
+    follow=options.follow,
+    notes=options.notes,
     common_name=True,
 )
 SCHEMES = (

@@ -22,15 +22,8 @@ from service_precheck.system import isolated
 from service_precheck.system.extras import SQL, Images, Requirement, dialect_remedy
 from service_precheck.targets.masking import secrets_in
 from service_precheck.targets.option import Option
-from service_precheck.targets.options import credentials
+from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.schema import TABLE
-from service_precheck.targets.options.security import (
-    CA,
-    CREDENTIAL_OPTIONS,
-    LOGIN,
-    ON_AUTH_REFUSED,
-    check_credentials,
-)
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from service_precheck.targets.values import LINE, ValueKind
 
@@ -78,7 +71,7 @@ def _has_nothing_to_check(target: Target) -> bool:
 def _follow(target: Target, connection: Connection) -> Target:
     """Return a target that checks the certificate if a URL of SQL Server demands it."""
     if connection.demands.tls is Tls.VERIFIED:
-        return target.with_default(CA, connection.demands.ca or "system")
+        return target.with_default(security.CA, connection.demands.ca or "system")
     return target
 
 
@@ -112,13 +105,13 @@ def _check(target: Target) -> Iterator[InvalidInput]:
         # Only Django's backend unpacks it, and it often contains the settings for TLS.
         advice = "write each of its settings as a parameter of the URL"
         yield InvalidInput("the gate does not support ?extra_params=", advice)
-    elif target[CA] and _driver(target) != "mssql+pymssql":
+    elif target[security.CA] and _driver(target) != "mssql+pymssql":
         yield InvalidInput("#ca= is only for pymssql", "use the driver's own parameters for TLS")
     elif names & {"encrypt", "trustservercertificate"} and _driver(target) == "mssql+pymssql":
         advice = "start with sqlserver://HOST:PORT/ instead"
         yield InvalidInput("pymssql does not support these TLS parameters", advice)
     else:
-        yield from check_credentials(target, user_alone=True, password_alone=True)
+        yield from security.check_credentials(target, user_alone=True, password_alone=True)
 
 
 def _port(target: Target) -> int | None:
@@ -186,7 +179,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if _has_nothing_to_check(target):
         return ready("SQLite has no server to wait for")
     tables, query = target[TABLE], target[QUERY]
-    request = {"url": _url(target), "ca": target[CA], "tables": tables, "query": query}
+    request = {"url": _url(target), "ca": target[security.CA], "tables": tables, "query": query}
     if port := _port(target):
         # This finds the exact cause, and needs no driver while the server is down.
         connect(target.host, port, attempt).close()
@@ -205,11 +198,11 @@ def _failure(target: Target, cause: Cause, message: str) -> Verdict:
     may_need_login = cause == Cause.NOT_READY and _port(target) and "pymssql" in _driver(target)
     has_login = target.has_password() or _LOGIN_PARAMETER.search(target.query)
     if (cause == Cause.AUTH_REFUSED or may_need_login) and not has_login:
-        return Verdict(Cause.AUTH_REQUIRED, seen, f"add {LOGIN}", urgent=True)
+        return Verdict(Cause.AUTH_REQUIRED, seen, f"add {security.LOGIN}", urgent=True)
     if cause == Cause.LOCAL:
         return Verdict(cause, seen, dialect_remedy(), final=True)
     hint = "the certificate may be untrusted or have another name; give its CA with #ca=PATH"
-    return Verdict(cause, seen, hint if cause == Cause.NOT_READY and target[CA] else "")
+    return Verdict(cause, seen, hint if cause == Cause.NOT_READY and target[security.CA] else "")
 
 
 QUERY = Option(
@@ -228,11 +221,11 @@ SCHEME = Scheme(
     example="mssql://app@db.shop.svc/orders#password-file=/run/secrets/db",
     cost="two connections and one login",
     options=(
-        *CREDENTIAL_OPTIONS,
-        ON_AUTH_REFUSED,
+        *security.CREDENTIAL_OPTIONS,
+        security.ON_AUTH_REFUSED,
         TABLE.replace(meaning="a table or view that the user can read: [SCHEMA.]NAME"),
         QUERY,
-        CA.replace(
+        security.CA.replace(
             kind=LINE,
             meaning="for pymssql: require TLS, and trust this CA file, or `system`",
             check=None,
