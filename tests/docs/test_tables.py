@@ -171,7 +171,7 @@ SHARED = {
     *("core/", "net/dns", "net/mesh.py", "net/tls.py"),
     *("net/attempt.py", "net/connect.py", "net/sockets.py", "net/stream.py"),
     *("targets/target.py", "targets/options/security.py", "targets/values.py"),
-    "probing/connections.py",
+    *("probing/causes.py", "probing/connections.py"),
 }
 
 
@@ -186,7 +186,9 @@ def causes_in(module: Path, seen: set[Path]) -> set[str]:
         return set()
     seen.add(module)
     source = module.read_text()
-    found = {Cause[name].value for name in re.findall(r"\bCause\.([A-Z_]+)", source)}
+    # The scheme's own list proves nothing.
+    code = re.sub(r"\bcauses=\([^)]*\)", "", source)
+    found = {Cause[name].value for name in re.findall(r"\bCause\.([A-Z_]+)", code)}
     for node in ast.walk(ast.parse(source)):
         if not isinstance(node, ast.ImportFrom):
             continue
@@ -210,7 +212,10 @@ def test_causes_of_services_match_the_code(name: str) -> None:
     """Each service's scheme lists all specific causes that its code can report, and no others."""
     listed = set(scheme_tables.scheme(name).causes)
     in_code = causes_in(module_of(name), set())
-    missing, impossible = sorted(in_code - OF_CONNECTIONS - listed), sorted(listed - in_code)
+    missing, impossible = (
+        sorted(in_code - OF_CONNECTIONS - listed),
+        sorted(listed - in_code - OF_CONNECTIONS),
+    )
     where = f"`causes` in {module_of(name).relative_to(PACKAGE)}"
     assert not missing, (
         f"the probe or a module that it imports can report {missing}; add them to {where}"
