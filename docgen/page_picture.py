@@ -116,7 +116,7 @@ def draw() -> str:
     page = page[page.index("<h1") : page.index("<script>")]
     page = " ".join(page.split())
     # In a browser, the page's script shortens the times.
-    page = re.sub(r"<time[^>]*>\S+ (\S+) UTC</time>", r"\1", page)
+    page = re.sub(r"<time[^>]*>\S+ (\S+ UTC)</time>", r"\1", page)
     return (
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{HEIGHT}">\n'
         "<title>The monitor's page during an outage</title>\n"
