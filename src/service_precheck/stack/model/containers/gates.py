@@ -257,6 +257,8 @@ class _Reader:
         listed = container.variables.get(TARGETS_VARIABLE, "")
         listed = container.started_value(TARGETS_VARIABLE, listed, self._values)
         yield from lines(listed, TARGETS_VARIABLE)
+        if self._parsed.operands:
+            return
         # A variable such as PRECHECK_FROM counts like its option, even if its value is hidden.
         variables = dict.fromkeys(container.environment, "true") | container.variables
         parsed = read_gate_arguments(self._words, variables)
