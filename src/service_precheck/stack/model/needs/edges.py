@@ -8,7 +8,7 @@ from service_precheck.stack.model.names.targets import named_by
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
-from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import (
     LacksSvc,
@@ -79,8 +79,13 @@ def needs(client: Workload | Release, stack: Stack) -> Iterator[Edge]:
         yield from address_edges(client, stack)
 
 
-def wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
-    """Yield the targets of a workload's gates, wait loops and probes, also the optional ones."""
+@once_per_stack
+def wait_edges(workload: Workload, stack: Stack) -> list[Edge]:
+    """Return the targets of a workload's gates, wait loops and probes, also the optional ones."""
+    return list(_wait_edges(workload, stack))
+
+
+def _wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
     for wait in waits(workload, stack):
         without_alternative = set(targets_of(wait.node))
         limited = set(skippable_leaves(wait.node))
@@ -122,12 +127,15 @@ def _is_skipped(target: Target, wait: ContainerWait, workload: Workload, stack: 
     return is_skipped(target, has_host=has_host, has_other_server=has_other_server)
 
 
-def address_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
-    """Yield the servers that a workload's own settings name, each once for each setting."""
-    named = (
+@once_per_stack
+def address_edges(workload: Workload, stack: Stack) -> list[Edge]:
+    """Return the servers that a workload's own settings name, each once for each setting."""
+    named = dict.fromkeys(
         (found.host, evidence, found.port or None, found.scheme, found.is_sure)
         for found, evidence in addresses(workload, stack)
     )
-    for host, evidence, port, scheme, is_sure in dict.fromkeys(named):
+    edges = []
+    for host, evidence, port, scheme, is_sure in named:
         server = service_at(host, workload.namespace, stack)
-        yield Edge(workload, host, server, evidence, port, scheme, is_sure=is_sure)
+        edges.append(Edge(workload, host, server, evidence, port, scheme, is_sure=is_sure))
+    return edges

@@ -10,7 +10,6 @@ from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.gates import gate, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.names.hosts import service_at
-from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
@@ -143,7 +142,7 @@ def _uses(workload: Workload, database: _Database, client: Workload, stack: Stac
         if keys & {"", url.key}:
             return True
     server = service_at(database.host, client.namespace, stack) or database.host
-    return server in _servers(workload, stack)
+    return any(server == (edge.service or edge.address) for edge in address_edges(workload, stack))
 
 
 def _may_migrate_for(
@@ -156,11 +155,6 @@ def _may_migrate_for(
         return False
     names = _database_names(workload, stack)
     return not names or not database.name or database.name in names
-
-
-@once_per_stack
-def _servers(workload: Workload, stack: Stack) -> set[Service | str]:
-    return {edge.service or edge.address for edge in address_edges(workload, stack)}
 
 
 @once_per_stack
