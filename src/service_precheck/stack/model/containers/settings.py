@@ -7,8 +7,9 @@ its values, and related keys share a block. Each pattern here takes linear time.
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import lru_cache
+from typing import NamedTuple
 
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.discovery.settings.names import Key, Meaning, key_named
@@ -69,8 +70,7 @@ _SERVER = re.compile(
 )
 
 
-@dataclass(frozen=True)
-class Candidate:
+class Candidate(NamedTuple):
     """A word that may be a host.
 
     port: None if there is none, and 0 if it is an unknown variable.
@@ -112,21 +112,15 @@ def candidates(text: str, name: str = "") -> tuple[Candidate, ...]:
             elif not key.is_skipped:
                 # Only the key of a host can have a partner with the port.
                 found = hosts[scope] if key.is_address else hosts[None]
-                new = _in_value(key, value, is_one_line=is_one_line, is_sure=line == written)
-                found += (replace(candidate, section=parent) for candidate in new)
+                # In a file, a bare word needs a fitting key.
+                may_be_bare = is_one_line or key.is_address or key.name.startswith("--")
+                for scheme, host, port in _servers(value):
+                    if may_be_bare or scheme or port or ".svc" in host:
+                        found.append(Candidate(key, host, port, scheme, line == written, parent))
     paired: list[Candidate] = []
     for place, found in hosts.items():
         paired += _with_port(found, ports[place])
     return tuple(dict.fromkeys(paired))
-
-
-def _in_value(key: Key, value: str, *, is_one_line: bool, is_sure: bool) -> Iterator[Candidate]:
-    """Yield the possible hosts in a value. In a file, a bare word needs a fitting key."""
-    may_be_bare = is_one_line or key.is_address or key.name.startswith("--")
-    for scheme, host, port in _servers(value):
-        is_address = bool(scheme or port) or ".svc" in host
-        if is_address or may_be_bare:
-            yield Candidate(key, host, port, scheme, is_sure)
 
 
 def in_variables(values: Mapping[str, str]) -> Iterator[tuple[str, Candidate]]:
@@ -150,7 +144,7 @@ def _with_port(hosts: list[Candidate], ports: set[str]) -> list[Candidate]:
     if len(keys) != 1:
         return hosts
     port = port_in(*ports)
-    return [replace(found, port=port) if _takes_port(found) else found for found in hosts]
+    return [found._replace(port=port) if _takes_port(found) else found for found in hosts]
 
 
 def _takes_port(found: Candidate) -> bool:

@@ -3,7 +3,6 @@
 import re
 from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import replace
 from itertools import chain
 from pathlib import PurePosixPath
 
@@ -106,7 +105,7 @@ def _despite_their_names(
             if SERVER_SCHEME.search(found.scheme):
                 yield name, found
             elif service and key_named(name).ending == "host":
-                yield name, replace(found, key=key_named("host"), is_sure=False)
+                yield name, found._replace(key=key_named("host"), is_sure=False)
 
 
 def _in_arguments(values: dict[str, str], container: ResolvedContainer) -> Iterator[_Setting]:
@@ -177,7 +176,7 @@ def _in_file(namespace: str, content: str, stack: Stack) -> _ByUser:
         service = service_at(server.host, namespace, stack)
         if service is None:
             # Files often have sections for parts that are not installed.
-            users[None].append(replace(server, is_sure=False))
+            users[None].append(server._replace(is_sure=False))
         elif readers.isdisjoint(servers(service, stack)):
             owners = (by_word[word] for word in service.name.split("-") if word in by_word)
             users[next(owners, None)].append(server)
@@ -195,7 +194,7 @@ def _with_default_port(found: Candidate, namespace: str, stack: Stack) -> Candid
         return found
     product = key_named(f"{found.section} {found.key.name}").backing_service
     return (
-        replace(found, port=product.default_port) if product and not product.serves_http else found
+        found._replace(port=product.default_port) if product and not product.serves_http else found
     )
 
 
@@ -217,7 +216,7 @@ def _as_server(
     """
     if _is_mere_word(found, namespace, stack):
         if found.port and _is_misspelt(found, namespace, stack):
-            return replace(found, is_sure=False)
+            return found._replace(is_sure=False)
         return None
     if _NO_SERVER.fullmatch(found.host):
         return None
@@ -227,7 +226,7 @@ def _as_server(
     if _is_clearly_host(found) or _has_likely_port(found, service):
         return found
     if is_setting and _may_name_service(found):
-        return replace(found, is_sure=False)
+        return found._replace(is_sure=False)
     return None
 
 
