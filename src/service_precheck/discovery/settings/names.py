@@ -186,14 +186,9 @@ class Key(NamedTuple):
     def is_no_destination(self) -> bool:
         """True for an address to which a program does not connect, such as `LISTEN_ADDR`."""
         # In `PUBLIC_API_DATABASE_URL`, the end outranks the word `public`.
-        if self.names_backing_service and self.meaning in (Meaning.URL, Meaning.HOST):
+        if self.meaning in (Meaning.URL, Meaning.HOST) and self.names_backing_service:
             return False
-        if self.words[-2:] == ("server", "name"):
-            return True
-        if self.words and self.words[-1] in _NO_DESTINATION_ENDINGS:
-            return True
-        pairs = map("".join, pairwise(self.words))
-        return not _NO_DESTINATION.isdisjoint((*self.words, *pairs))
+        return _names_no_destination(self.words)
 
     @property
     def suggests_secret(self) -> bool:
@@ -205,6 +200,16 @@ class Key(NamedTuple):
                 # The words before the service only say what the application uses it for.
                 return secret_names.is_probably_secret("_".join(self.words[position:]))
         return False
+
+
+@lru_cache(maxsize=8192)
+def _names_no_destination(words: tuple[str, ...]) -> bool:
+    if words[-2:] == ("server", "name"):
+        return True
+    if words and words[-1] in _NO_DESTINATION_ENDINGS:
+        return True
+    pairs = map("".join, pairwise(words))
+    return not _NO_DESTINATION.isdisjoint((*words, *pairs))
 
 
 class _Ending(NamedTuple):
