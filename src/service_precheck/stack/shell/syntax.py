@@ -3,6 +3,7 @@
 import re
 import time
 from collections.abc import Iterator
+from functools import lru_cache
 
 import tree_sitter_bash
 from tree_sitter import Language, Node, Parser
@@ -25,6 +26,7 @@ class TooComplex(Exception):
     """Raised if a script exceeds one of the reader's limits."""
 
 
+@lru_cache(maxsize=32)
 def parse(script: str) -> Node:
     """Return the syntax tree of a script. It has ERROR nodes where the syntax is invalid."""
     _check_size(script)
