@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
+from functools import lru_cache
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.errors import UsageError
@@ -197,9 +198,13 @@ def targets_at(address: Address) -> list[Target]:
     port = port or _DEFAULT_PORTS.get(address.scheme, "")
     if not re.fullmatch(HOST_NAME, host) or host.isdecimal():
         return []
-    number = port_in(port)
-    (scheme,) = tcp.SCHEMES if number else dns.SCHEMES
-    return [Target(scheme, host=host, port=number, bare=True)]
+    return [_bare_target(host, port_in(port))]
+
+
+@lru_cache
+def _bare_target(host: str, port: int | None) -> Target:
+    (scheme,) = tcp.SCHEMES if port else dns.SCHEMES
+    return Target(scheme, host=host, port=port, bare=True)
 
 
 def valid_targets(texts: Iterable[str]) -> Iterator[Node]:
