@@ -7,6 +7,7 @@ other kind is written `KIND.GROUP` or `KIND.VERSION.GROUP`, as in kubectl. The m
 
 import re
 from dataclasses import KW_ONLY, dataclass
+from functools import lru_cache
 from urllib.parse import quote
 
 # The patterns for names of RFC 1123, in lower case.
@@ -115,6 +116,7 @@ _CLUSTER_WIDE = (
 )
 
 
+@lru_cache
 def built_in(word: str) -> Kind | None:
     """Return the built-in kind that `word` names, or None if there is none.
 

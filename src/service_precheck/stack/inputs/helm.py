@@ -24,6 +24,9 @@ _SOURCE = re.compile(r"# Source: ([\w.-]+/(?:charts/[\w.-]+/)*templates/.+)")
 
 def templates_by_line(source: str) -> dict[int, str]:
     """Return the template of each line that has one. The first line is 1."""
+    if "# Source: " not in source:
+        return {}
+
     templates = {}
     template = ""
     for number, line in enumerate(_LINE_BREAK.split(source), 1):

@@ -33,6 +33,7 @@ class Object:
     def __init__(self, document: Document) -> None:
         self._document = document
         self.reference = document.reference
+        self._hash = hash(self.reference)
         self.api_version = document.api_version
         self.kind = document.kind
         self.name = document.name
@@ -58,7 +59,7 @@ class Object:
         return isinstance(other, Object) and other.reference == self.reference
 
     def __hash__(self) -> int:
-        return hash(self.reference)
+        return self._hash
 
     def __str__(self) -> str:
         """Return the kind and the name, as kubectl accepts them: `deployment/shop`."""

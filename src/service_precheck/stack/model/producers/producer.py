@@ -70,9 +70,11 @@ def applier(resource: Object, stack: Stack) -> Reference | None:
 
 def unread_gitops_objects(stack: Stack) -> list[Object]:
     """Return the objects of Flux and Argo CD that apply none of the stack's objects."""
-    appliers = {applier(resource, stack) for resource in stack.objects}
     sets = [item for item in stack.objects if item.kind == "ApplicationSet"]
     candidates = (*stack.releases, *stack.all(Application), *sets)
+    if not candidates:
+        return []
+    appliers = {applier(resource, stack) for resource in stack.objects}
     return [resource for resource in candidates if resource.reference not in appliers]
 
 
