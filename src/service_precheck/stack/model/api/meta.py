@@ -39,6 +39,12 @@ class Reference(NamedTuple):
         return self.kind in spellings and self.group in ("", other.group)
 
 
+class Named(Fields, frozen=True):
+    """A mapping of which we read only the name."""
+
+    name: str = ""
+
+
 class ObjectReference(Fields, frozen=True):
     """A field that names another object. Most such fields omit some of these parts."""
 

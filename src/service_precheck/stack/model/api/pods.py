@@ -4,7 +4,7 @@ import msgspec
 
 from .containers import Container, ContainerStatus
 from .conversion import Fields, Timestamp
-from .meta import Labels, ObjectMeta, ObjectReference
+from .meta import Labels, Named, ObjectMeta, ObjectReference
 from .sources import Volume
 
 
@@ -13,12 +13,6 @@ class HostAlias(Fields, frozen=True):
 
     ip: str = ""
     hostnames: tuple[str, ...] = ()
-
-
-class SchedulingGate(Fields, frozen=True):
-    """A mark that keeps a pod from getting a node."""
-
-    name: str = ""
 
 
 class ReadinessGate(Fields, frozen=True):
@@ -37,12 +31,6 @@ class Affinity(Fields, frozen=True):
     """The rules for the choice of a node."""
 
     pod_anti_affinity: AntiAffinity = AntiAffinity()
-
-
-class OperatingSystem(Fields, frozen=True):
-    """The operating system of a pod's containers."""
-
-    name: str = ""
 
 
 class PodSpec(Fields, frozen=True):
@@ -66,12 +54,12 @@ class PodSpec(Fields, frozen=True):
     dns_policy: str = "ClusterFirst"
     enable_service_links: bool = True
 
-    os: OperatingSystem = OperatingSystem()
+    os: Named = Named()
     node_name: str = ""
     node_selector: Labels = {}
     affinity: Affinity = Affinity()
     scheduler_name: str = ""
-    scheduling_gates: tuple[SchedulingGate, ...] = ()
+    scheduling_gates: tuple[Named, ...] = ()
 
     @property
     def needs_windows(self) -> bool:

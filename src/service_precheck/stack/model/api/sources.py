@@ -55,17 +55,14 @@ class SourceRef(Fields, frozen=True):
     optional: bool = False
     items: tuple[KeyToPath, ...] = ()
 
-    def as_source(self, kind: SourceKind) -> Source:
-        """Return the reference in its common form."""
-        return Source(kind, self.name or self.secret_name, self.key, self.optional, self.items)
-
 
 def _source(config_map: SourceRef | None, secret: SourceRef | None) -> Source | None:
-    if secret:
-        return secret.as_source(SourceKind.SECRET)
-    if config_map:
-        return config_map.as_source(SourceKind.CONFIG_MAP)
-    return None
+    """Return a reference in its common form."""
+    given = secret or config_map
+    if given is None:
+        return None
+    kind = SourceKind.SECRET if secret else SourceKind.CONFIG_MAP
+    return Source(kind, given.name or given.secret_name, given.key, given.optional, given.items)
 
 
 class FieldRef(Fields, frozen=True):

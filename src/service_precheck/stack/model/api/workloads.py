@@ -29,7 +29,7 @@ class UpdateStrategy(Fields, frozen=True):
 
 
 class ObjectTemplate(Fields, frozen=True):
-    """The template of a Job or a claim."""
+    """The template of an object, such as a Job or a claim."""
 
     metadata: ObjectMeta = ObjectMeta()
 

@@ -10,7 +10,8 @@ import msgspec
 from service_precheck.kubernetes.objects import Json
 from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.api.documents import Document
-from service_precheck.stack.model.api.meta import Labels, ObjectMeta, Reference
+from service_precheck.stack.model.api.meta import Labels, Named, ObjectMeta, Reference
+from service_precheck.stack.model.api.workloads import ObjectTemplate
 
 from .base import Object
 from .configs import Secret
@@ -28,22 +29,14 @@ SUFFIXES = {
 }
 
 
-class _Named(Fields, frozen=True):
-    name: str = ""
-
-
 class _Switch(Fields, frozen=True):
     enabled: bool = False
-
-
-class _Template(Fields, frozen=True):
-    metadata: ObjectMeta = ObjectMeta()
 
 
 class _BootstrapMethod(Fields, frozen=True):
     database: str = ""
     owner: str = ""
-    secret: _Named = _Named()
+    secret: Named = Named()
 
 
 class _Bootstrap(Fields, frozen=True):
@@ -58,7 +51,7 @@ class _Bootstrap(Fields, frozen=True):
 
 class _AdditionalService(Fields, frozen=True):
     selector_type: str = ""
-    service_template: _Template = _Template()
+    service_template: ObjectTemplate = ObjectTemplate()
 
 
 class _ManagedServices(Fields, frozen=True):
@@ -81,10 +74,10 @@ class _ClusterSpec(Fields, frozen=True):
 
 
 class _PoolerSpec(Fields, frozen=True):
-    cluster: _Named = _Named()
+    cluster: Named = Named()
     type: str = "rw"
     instances: int = 1
-    template: _Template = _Template()
+    template: ObjectTemplate = ObjectTemplate()
 
 
 class OperatedPods(Workload):
