@@ -86,8 +86,10 @@ def _stack(environment: Environment, files: ManifestFiles) -> Stack:
                 files.broken.add(broken)
             else:
                 objects.append(resource)
-    files.broken.update(found.as_broken_file() for found in wrong_fields(objects) if found.is_error)
-
+    for wrong in wrong_fields(objects):
+        if wrong.is_error:
+            problem = f"{wrong.owner}: {wrong.problem}"
+            files.broken.add(BrokenFile.at(wrong.owner, problem, wrong.remedy))
     # A HelmRelease names its objects after itself. The others may apply anything.
     appliers = [
         item for item in unread_gitops_objects(Stack(objects)) if item.kind != "HelmRelease"

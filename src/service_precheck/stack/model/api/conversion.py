@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
-from enum import StrEnum
+from enum import Enum
 from types import NoneType, UnionType
 from typing import cast, get_args, get_origin
 
@@ -37,19 +37,19 @@ class Fields(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
     """The base of all API types. Used alone, it shows only that a mapping is present."""
 
 
-class Expected(StrEnum):
-    """What a field must contain."""
+class Expected(Enum):
+    """What a field must contain, with the words for the error and for its remedy."""
 
-    BOOLEAN = "true or false"
-    LIST = "a list"
-    MAPPING = "a mapping"
-    NUMBER = "a number"
-    TEXT = "text"
-    TIME = "a time"
+    BOOLEAN = "is not a boolean", "write true or false"
+    LIST = "is not a list", "start each item with a dash"
+    MAPPING = "is not a mapping", "write keys with values, as in name: NAME"
+    NUMBER = "is not a number", "write a whole number"
+    TEXT = "is not a string", "write one value, in quotes if it contains a colon"
+    TIME = "is not a timestamp", "remove it"
     # A number or a boolean stands for text. The model reads it as if it had quotes.
-    QUOTES = "in quotes"
+    QUOTES = "is not a string", "put its value in quotes"
     # The reverse. The model reads the text as if it had no quotes.
-    NO_QUOTES = "without quotes"
+    NO_QUOTES = "must not be a string", "remove the quotes"
 
 
 @dataclass(frozen=True)
