@@ -5,6 +5,8 @@ import os
 import re
 import shlex
 import sys
+from collections import defaultdict
+from collections.abc import Sequence
 from pathlib import Path
 from typing import BinaryIO
 
@@ -16,7 +18,7 @@ from service_precheck.targets.masking import mask
 
 from .documents import load
 from .helm import Chart, templates_by_line
-from .skipped_inputs import BrokenFile, SkippedInput, SkipReason
+from .skipped_inputs import BrokenFile, SkipReason
 
 STDIN = Path("-")
 MAX_INPUT_BYTES = 256 << 20
@@ -51,19 +53,23 @@ class ManifestFiles:
     """The `documents` of each file that has some, and the inputs that are `broken` or `skipped`.
 
     `namespace` is for objects that do not name one. `program` is our command, for advice.
-    An object from a template of the `chart` has that file as its source.
+    An object from a template of the `chart` has that file as its source. Raises UsageError.
     """
 
-    def __init__(self, namespace: str, program: str, chart: Chart | None) -> None:
+    def __init__(
+        self, paths: Sequence[str], namespace: str, program: str, chart: Chart | None
+    ) -> None:
         self._chart = chart
         self._namespace = namespace
         self._program = program
         self._seen: set[str] = set()
         self.documents: dict[Path, list[Document]] = {}
         self.broken: set[BrokenFile] = set()
-        self.skipped: set[SkippedInput] = set()
+        self.skipped = defaultdict[SkipReason, set[str]](set)
+        for path in paths:
+            self._add(path)
 
-    def add(self, given: str) -> None:
+    def _add(self, given: str) -> None:
         """Read a path that the user has named. `-` is standard input. Raises UsageError."""
         path = Path(given)
         try:
@@ -134,7 +140,7 @@ class ManifestFiles:
         self.broken.add(BrokenFile(str(error.filename), 1, problem, "check its permissions"))
 
     def _skip(self, kind: SkipReason, path: Path) -> None:
-        self.skipped.add(SkippedInput(kind, name_of(path)))
+        self.skipped[kind].add(name_of(path))
 
     def _parse(self, path: Path, source: str) -> None:
         if os.path.abspath(path) in self._seen:
@@ -162,7 +168,7 @@ class ManifestFiles:
             document = Document(readable, self._namespace, f"{name_of(path)}:{line}", template)
         is_opaque = document.kind.startswith(_CIPHERTEXT)
         if is_opaque or readable is not manifest or document.kind == "SealedSecret":
-            self.skipped.add(SkippedInput(SkipReason.ENCRYPTED, document.source))
+            self.skipped[SkipReason.ENCRYPTED].add(document.source)
         if is_opaque:
             return
         if "{{" in document.name + document.namespace:

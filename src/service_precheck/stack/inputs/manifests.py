@@ -1,6 +1,6 @@
 """Turn files and folders with plain manifests into stacks."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from service_precheck.core.errors import invalid
@@ -18,7 +18,7 @@ from .environments import Environment, environments
 from .files import STDIN, ManifestFiles, name_of
 from .helm import Chart
 from .schema_errors import wrong_fields
-from .skipped_inputs import BrokenFile, SkippedInput, SkipReason
+from .skipped_inputs import BrokenFile, SkipReason
 
 
 @dataclass(frozen=True)
@@ -41,32 +41,28 @@ def read_stacks(
     `namespace` is for objects that do not name one. `program` is our command, for advice.
     `chart` is the chart from which Helm has rendered the files.
     """
-    files = ManifestFiles(namespace, program, chart)
-    for path in paths:
-        files.add(path)
+    files = ManifestFiles(paths, namespace, program, chart)
     if "-" in paths and files.documents and STDIN not in files.documents and not files.broken:
         # The other operands would hide that the first command of a pipeline has failed.
         problem = "there are no Kubernetes objects in standard input"
         raise invalid(problem, "check the command that renders them")
 
     stacks = [_stack(environment, files) for environment in environments(files.documents)]
-    skipped = [*files.skipped, *{item for stack in stacks for item in _unread(stack)}]
-    unseen = {}
-    for kind in SkipReason:
-        if places := sorted(item.place for item in skipped if item.kind is kind):
-            unseen[kind] = places
+    for stack in stacks:
+        for resource in unread_gitops_objects(stack):
+            files.skipped[SkipReason.RELEASE].add(f"{resource} ({resource.source})")
+    unseen = {kind: sorted(files.skipped[kind]) for kind in SkipReason if kind in files.skipped}
+
     running = [stack for stack in stacks if stack.workloads or stack.releases or stack.services]
     return Inputs(running or stacks, sorted(files.broken), unseen)
 
 
 def read_objects(paths: Sequence[str], namespace: str, program: str) -> list[Object]:
     """Like `read_stacks`, but return all objects, and raise UsageError for a broken file."""
-    files = ManifestFiles(namespace, program, None)
-    for path in paths:
-        files.add(path)
+    files = ManifestFiles(paths, namespace, program, None)
     for broken in sorted(files.broken):
         raise invalid(broken.problem, broken.remedy, broken.source)
-    for place in sorted(item.place for item in files.skipped if item.kind is SkipReason.TEMPLATE):
+    for place in sorted(files.skipped[SkipReason.TEMPLATE]):
         raise invalid("this is a template", f"pipe the rendered YAML to {program} -", place)
     return [parse_object(item) for documents in files.documents.values() for item in documents]
 
@@ -95,14 +91,9 @@ def _stack(environment: Environment, files: ManifestFiles) -> Stack:
         item for item in unread_gitops_objects(Stack(objects)) if item.kind != "HelmRelease"
     ]
     harmless = {SkipReason.COMPOSE, SkipReason.ENCRYPTED, SkipReason.LARGE}
-    hiding = {item.kind for item in files.skipped} - harmless
+    hiding = files.skipped.keys() - harmless
     is_partial = environment.is_partial or bool(files.broken or hiding or appliers)
     return Stack(with_expected(objects), name_of(environment.top), has_unseen_parts=is_partial)
-
-
-def _unread(stack: Stack) -> Iterator[SkippedInput]:
-    for resource in unread_gitops_objects(stack):
-        yield SkippedInput(SkipReason.RELEASE, f"{resource} ({resource.source})")
 
 
 def _oversized(resource: Object) -> BrokenFile | None:

@@ -47,11 +47,3 @@ class SkipReason(Enum):
     ENCRYPTED = auto()
     COMPOSE = auto()
     LARGE = auto()
-
-
-@dataclass(frozen=True)
-class SkippedInput:
-    """One unseen part. `place` is a path or an object."""
-
-    kind: SkipReason
-    place: str
