@@ -21,7 +21,6 @@ MAX_COPIES = 10
 # The names of the variants on the way to a path, such as `("prod", "europe")`.
 _Names = tuple[str, ...]
 _Contents = Mapping[Path, list[Document]]
-_Groups = dict[_Names, list[Path]]
 
 
 @dataclass(frozen=True)
@@ -48,21 +47,25 @@ def environments(contents: _Contents) -> Iterator[Environment]:
         contested.add(identity)
         variants.update(_branch(first, second), _branch(second, first))
 
-    groups: _Groups = {}
+    groups: dict[_Names, list[Path]] = {}
     for path in contents:
         names = tuple(step.name for step in _steps_to(path) if step in variants)
         groups.setdefault(names, []).append(path)
 
-    innermost = _innermost(groups)
-    if _copy_count(innermost, groups) > MAX_COPIES * len(contents):
+    # Each group without further variants inside shares the paths of the groups around it.
+    outer = {prefix for names in groups for prefix in _prefixes(names)}
+    shared = {
+        names: [groups.get(prefix, []) for prefix in _prefixes(names)]
+        for names in sorted(groups.keys() - outer)
+    }
+    if sum(map(len, chain(*shared.values()))) > MAX_COPIES * len(contents):
         for _, own in sorted(groups.items()):
             yield Environment(own, _top(own, variants), is_partial=True)
         return
-    for names in innermost:
-        own = groups[names]
-        paths = list(chain(*_outer_groups(names, groups), own))
-        is_partial = not contested.issubset(_identities(paths, contents))
-        yield Environment(paths, _top(own, variants), is_partial)
+    for names, around in shared.items():
+        paths = list(chain(*around, groups[names]))
+        present = {document.reference for path in paths for document in contents[path]}
+        yield Environment(paths, _top(groups[names], variants), is_partial=not contested <= present)
 
 
 def _steps_to(path: Path) -> list[Path]:
@@ -77,34 +80,8 @@ def _branch(path: Path, other: Path) -> Iterator[Path]:
             return
 
 
-def _innermost(groups: _Groups) -> list[_Names]:
-    """Return the groups that have no further variants inside."""
-    outer: set[_Names] = set()
-    for names in groups:
-        outer.update(_prefixes(names))
-    return sorted(groups.keys() - outer)
-
-
 def _prefixes(names: _Names) -> list[_Names]:
     return [names[:length] for length in range(len(names))]
-
-
-def _outer_groups(names: _Names, groups: _Groups) -> list[list[Path]]:
-    return [groups.get(prefix, []) for prefix in _prefixes(names)]
-
-
-def _copy_count(innermost: list[_Names], groups: _Groups) -> int:
-    """Return how many shared paths all environments would have together."""
-    count = 0
-    for names in innermost:
-        count += sum(map(len, _outer_groups(names, groups)))
-    return count
-
-
-def _identities(paths: list[Path], contents: _Contents) -> Iterator[Reference]:
-    for path in paths:
-        for document in contents[path]:
-            yield document.reference
 
 
 def _top(paths: list[Path], variants: set[Path]) -> Path:
