@@ -120,15 +120,12 @@ class ResolvedContainer:
         return _public(self.environment)
 
     @cached_property
-    def _secret_values(self) -> dict[str, SecretValue]:
-        items = self.environment.items()
-        return {name: value for name, value in items if isinstance(value, SecretValue)}
-
-    @cached_property
     def secret_addresses(self) -> dict[str, str]:
         """The variables from Secrets with an address that may be shown, and with nothing else."""
         found = {}
-        for name, value in self._secret_values.items():
+        for name, value in self.environment.items():
+            if not isinstance(value, SecretValue):
+                continue
             if address := value.address(name, self.workload.namespace, self.stack):
                 found[name] = address
         return found
@@ -185,10 +182,15 @@ class ResolvedContainer:
 
     @cached_property
     def links(self) -> dict[str, str]:
-        """The service links that the container mentions."""
-        found: dict[str, str] = {}
-        for content in self.texts:
-            found |= _links_in(content, self.workload, self.stack)
+        """The service links that the container mentions. A Service's name replaces its address."""
+        found = {}
+        uses = (
+            use for text in self.texts if "_SERVICE_" in text for use in _LINK_USE.finditer(text)
+        )
+        for use in uses:
+            service = self.stack.services.get((self.workload.namespace, _service_in(use)))
+            if service and service.ports and self._may_link_to(service.name):
+                found[use[0]] = service.name if use[0].endswith("HOST") else str(service.ports[0])
         return found
 
     def may_set(self, name: str) -> bool:
@@ -228,17 +230,26 @@ class ResolvedContainer:
 
     def may_link(self, name: str, *, as_port: bool = False) -> bool:
         """Return True if Kubernetes may set a variable for a Service."""
-        link = _link_named(name)
-        if link is None or (as_port and link.is_url):
+        link = _LINK.fullmatch(name)
+        if link is None or (as_port and link["url"]):
             return False
-        return _may_link(link.service, self.workload, self.stack)
+        return self._may_link_to(_service_in(link))
+
+    def _may_link_to(self, name: str) -> bool:
+        """Return True if the container may get the variables of a Service, even an unknown one."""
+        if name == "kubernetes":
+            return True
+        service = self.stack.services.get((self.workload.namespace, name))
+        return self.workload.pod.enable_service_links and (
+            service is None or service.has_cluster_ip
+        )
 
     def linked_service(self, name: str) -> str:
         """Return the name of the Service without which the container lacks a variable, or ""."""
-        link = _link_named(name)
-        if link is None or link.service == "kubernetes" or self.may_set(name):
+        link = _LINK.fullmatch(name)
+        if link is None or link["service"] == "KUBERNETES" or self.may_set(name):
             return ""
-        return link.service
+        return _service_in(link)
 
 
 @once_per_stack
@@ -279,44 +290,5 @@ def _public(values: Values) -> dict[str, str]:
     return {name: value for name, value in values.items() if isinstance(value, str)}
 
 
-@dataclass(frozen=True)
-class ServiceLink:
-    """A variable for a Service. If it `is_url`, it contains `tcp://IP:PORT`."""
-
-    service: str
-    is_url: bool
-
-
-def _link_named(variable: str) -> ServiceLink | None:
-    """Return the link that would have a variable's name, or None."""
-    match = _LINK.fullmatch(variable)
-    if not match:
-        return None
-    return ServiceLink(_service_in(match), is_url=bool(match["url"]))
-
-
 def _service_in(match: re.Match[str]) -> str:
     return match["service"].lower().replace("_", "-")
-
-
-def _may_link(name: str, workload: Workload, stack: Stack) -> bool:
-    """Return True if a workload may get the variables of a Service, even an unknown one."""
-    if name == "kubernetes":
-        return True
-    if not workload.pod.enable_service_links:
-        return False
-    service = stack.services.get((workload.namespace, name))
-    return service is None or service.has_cluster_ip
-
-
-def _links_in(content: str, workload: Workload, stack: Stack) -> dict[str, str]:
-    """Return the hosts and ports that a text uses. The Service's name replaces its address."""
-    if "_SERVICE_" not in content:
-        return {}
-    values = {}
-    for use in _LINK_USE.finditer(content):
-        service = stack.services.get((workload.namespace, _service_in(use)))
-        if service is None or not service.ports or not _may_link(service.name, workload, stack):
-            continue
-        values[use[0]] = service.name if use[0].endswith("HOST") else str(service.ports[0])
-    return values
