@@ -6,7 +6,7 @@ docs/reference/commands.md declares stable, and keeps each sentence only as a qu
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from itertools import takewhile
 from urllib.parse import unquote
@@ -103,28 +103,17 @@ class _JsonEvent(_JsonState, frozen=True):
 
 def read(log: str) -> list[GateLine]:
     """Return the latest line about each dependency. For another program's log, there is none."""
-    latest = {}
-    for row in log.splitlines():
-        for line in _of_gate(row):
-            latest[line.name] = line
-    return list(latest.values())
+    return _latest(log, _of_gate)
 
 
 def read_monitor(log: str) -> list[GateLine]:
     """Return the latest line about each dependency that is down, from a monitor's log."""
-    latest = {}
-    for row in log.splitlines():
-        for line in _of_monitor(row):
-            latest[line.name] = line
-    return [line for line in latest.values() if line.cause]
+    return [line for line in _latest(log, _of_monitor) if line.cause]
 
 
 def read_termination_log(log: str) -> list[GateLine]:
     """Return the lines of a gate's termination log, which start with the name."""
-    lines: list[GateLine] = []
-    for row in log.splitlines():
-        lines += _blocking(row.strip())
-    return lines
+    return [line for row in log.splitlines() for line in _blocking(row.strip())]
 
 
 def read_errors(log: str) -> list[str]:
@@ -132,6 +121,11 @@ def read_errors(log: str) -> list[str]:
     heading, *rows = log.split("\n")
     indented = takewhile(lambda row: row.startswith("  "), rows)
     return list(indented) if heading.startswith((f"{GATE}: ", "precheck: ")) else []
+
+
+def _latest(log: str, read_row: Callable[[str], Iterator[GateLine]]) -> list[GateLine]:
+    by_name = {line.name: line for row in log.splitlines() for line in read_row(row)}
+    return list(by_name.values())
 
 
 def _of_gate(row: str) -> Iterator[GateLine]:
@@ -197,11 +191,7 @@ def _of_event(row: str) -> Iterator[GateLine]:
         return
     states = event.blocking if event.ready is None else (event,)
     for state in states:
-        yield from _of_state(state)
-
-
-def _of_state(state: _JsonState) -> Iterator[GateLine]:
-    if state.ready or state.optional or state.skipped:
-        yield GateLine(state.name, is_skipped=state.skipped)
-    elif re.fullmatch(suffix.WORD, state.cause):
-        yield GateLine(state.name, state.cause, state.seen, state.host, state.ip)
+        if state.ready or state.optional or state.skipped:
+            yield GateLine(state.name, is_skipped=state.skipped)
+        elif re.fullmatch(suffix.WORD, state.cause):
+            yield GateLine(state.name, state.cause, state.seen, state.host, state.ip)
