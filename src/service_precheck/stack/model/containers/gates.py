@@ -296,10 +296,9 @@ class _Reader:
                 known.append((text, place))
                 continue
             try:
-                incomplete.append(read_template(text.strip()))
-                found = errors_in(incomplete[-1], variables) or _in_migrations(
-                    incomplete[-1], variables
-                )
+                template = read_template(text.strip())
+                incomplete.append(template)
+                found = errors_in(template, variables) or _in_migrations(template, variables)
             except UsageError as error:
                 found = list(error.errors)
             errors += (for_display(error, text, place) for error in found)
@@ -342,12 +341,9 @@ class _Reader:
 
     def _sets(self, option: AnyOption) -> bool:
         """Return True if an argument, a variable or any target sets an option."""
-        if (
-            self._parsed.options.get(option.name)
-            or variable(option) in self._container.declarations
-        ):
-            return True
-        return any(f"#{option.name}=" in text for text, _ in self._entries)
+        has_variable = variable(option) in self._container.declarations
+        in_targets = any(f"#{option.name}=" in text for text, _ in self._entries)
+        return has_variable or in_targets or bool(self._parsed.options.get(option.name))
 
     def _written(self, nodes: Iterable[Node]) -> tuple[Node, ...]:
         """Leave out `auto`, and the assumed ports of `env(DB_HOST)` that its Service lacks."""
@@ -376,9 +372,11 @@ class _Reader:
 
     def _may_hide_login(self, text: str) -> bool:
         """Return True for `env(DB_HOST)` if variables that we cannot see may belong to it."""
-        names = _whole_variables(text)
         may_have_others = self._may_have_any_name or self._container.has_hidden_variables
-        return may_have_others and any(may_hide_login(self._container, name) for name in names)
+        if not may_have_others or not REFERENCE.search(text):
+            return False
+        names = (part.whole_variable for part in _parts(text) if isinstance(part, TargetTemplate))
+        return any(may_hide_login(self._container, name) for name in names if name)
 
     def _is_skipped(self, error: InvalidInput, variables: Variables) -> bool:
         """Return True if the gate would accept the target with this error, and only warn."""
@@ -453,19 +451,12 @@ def _only_waiting(template: Template) -> Template:
     return template._replace(options=kept)
 
 
-def _whole_variables(text: str) -> list[str]:
-    """Return the names in the targets that are only `env(NAME)`, with or without options."""
-    if not REFERENCE.search(text):
-        return []
+def _parts(text: str) -> list[Template]:
+    """Return the groups and targets in a text, or none if its syntax is invalid."""
     try:
-        parts = list(walk(read_template(text.strip())))
+        return list(walk(read_template(text.strip())))
     except UsageError:
         return []
-    return [
-        part.whole_variable
-        for part in parts
-        if isinstance(part, TargetTemplate) and part.whole_variable
-    ]
 
 
 def _may_be_host(variable: Variable) -> bool:
@@ -501,8 +492,7 @@ def _folders(text: str, variables: Variables) -> Iterator[str]:
     if MIGRATION_DIR.name not in text:
         return
     with suppress(UsageError):
-        options = (option for part in walk(read_template(text.strip())) for option in part.options)
-        for option in options:
+        for option in (option for part in _parts(text) for option in part.options):
             is_known = all(variable.name not in variables.unknown for variable in option.variables)
             if option.name == MIGRATION_DIR.name and option.value and is_known:
                 yield variables.fill(option.value).joined(strictly_decoded)
@@ -514,7 +504,7 @@ def _unset_secrets(entry: _Entry, variables: Variables) -> Iterator[InvalidInput
     if "-env=" not in text:
         return
     with suppress(UsageError):
-        for part in walk(read_template(text.strip())):
+        for part in _parts(text):
             for error in variables.missing_secrets(part.options):
                 if error.kind is ErrorKind.UNSET:
                     yield for_display(error._replace(member=part.written), text, place)
@@ -538,8 +528,5 @@ def _valid(
     entries: list[_Entry], values: dict[str, str], *, in_annotation: bool = False
 ) -> tuple[Node, ...]:
     """Return the targets that are valid on their own."""
-    found: list[Node] = []
-    for entry in entries:
-        nodes, _ = _parse([entry], values, in_annotation=in_annotation)
-        found += nodes
-    return tuple(found)
+    results = (_parse([entry], values, in_annotation=in_annotation) for entry in entries)
+    return tuple(node for nodes, _ in results for node in nodes)
