@@ -6,14 +6,14 @@ from dataclasses import dataclass
 from service_precheck.protocols.kube.options import Spec, names_cluster
 from service_precheck.stack.lint.objects import similar_objects
 from service_precheck.stack.model.names.targets import name_of, named_by
-from service_precheck.stack.model.needs.waits import ContainerWait, waits
+from service_precheck.stack.model.needs.waits import ContainerWait, targets_of, waits
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selected, servers
 from service_precheck.targets.common_options import OPTIONAL
-from service_precheck.targets.groups import GroupKind, Node, may_start_without
+from service_precheck.targets.groups import Node, may_start_without
 from service_precheck.targets.options.readiness import ABSENT
 from service_precheck.targets.target import Target
 
@@ -74,19 +74,13 @@ def unlimited_waits(workload: Workload, stack: Stack) -> Iterator[RequiredTarget
     for wait in waits(workload, stack):
         if not wait.is_sure:
             continue
-        for target in _indispensable(wait.node):
+        for target in targets_of(wait.node, unless=_is_dispensable):
             if _needs_something_here(target):
                 yield RequiredTarget(workload, wait, target)
 
 
-def _indispensable(node: Node) -> Iterator[Target]:
-    if node[OPTIONAL] or may_start_without(node):
-        return
-    if isinstance(node, Target):
-        yield node
-    elif node.kind != GroupKind.NOT and node.need == len(node.members):
-        for member in node.members:
-            yield from _indispensable(member)
+def _is_dispensable(node: Node) -> bool:
+    return node[OPTIONAL] or may_start_without(node)
 
 
 def _needs_something_here(target: Target) -> bool:

@@ -5,9 +5,8 @@ looks for hosts in their commands and variables, and judges whether they really 
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
-from itertools import chain
 from operator import attrgetter
 
 import msgspec
@@ -169,15 +168,12 @@ class _Program:
         if any(path in command_line for path in self._container.files):
             # Workloads often share a script, and each takes its own branch.
             commands = [command for command in commands if not command.context.is_conditional]
-        if self._is_waiting_job() or any(map(is_waiting, commands)):
+        checks = (check for command in self._commands for check in waits_of(command))
+        is_job = self._workload.lifetime is Lifetime.TASK
+        is_waiting_job = is_job and any(check.is_retried for check in checks)
+        if is_waiting_job or any(map(is_waiting, commands)):
             return self._in_commands(commands)
         return []
-
-    def _is_waiting_job(self) -> bool:
-        if self._workload.lifetime is not Lifetime.TASK:
-            return False
-        checks = chain.from_iterable(map(waits_of, self._commands))
-        return any(check.is_retried for check in checks)
 
     def _of_init_container(self) -> list[ContainerWait]:
         found = self._in_commands(self._commands)
@@ -188,10 +184,7 @@ class _Program:
         return found
 
     def _in_commands(self, commands: list[Command]) -> list[ContainerWait]:
-        found: list[ContainerWait] = []
-        for command in dict.fromkeys(commands):
-            found += self._in_command(command)
-        return found
+        return [wait for command in dict.fromkeys(commands) for wait in self._in_command(command)]
 
     def _in_command(self, command: Command) -> Iterator[ContainerWait]:
         """Yield the waits in a command. Only the target of a known client or waiter is sure."""
@@ -295,13 +288,18 @@ def wanted_targets(node: Node, *, is_required: bool = True) -> Iterator[tuple[Ta
             yield from wanted_targets(member, is_required=is_required)
 
 
-def targets_of(node: Node) -> Iterator[Target]:
-    """Yield the targets of a group that have no alternative, also the optional ones."""
+def targets_of(node: Node, unless: Callable[[Node], bool] = lambda _: False) -> Iterator[Target]:
+    """Yield the targets of a group that have no alternative, also the optional ones.
+
+    `unless` returns True for a target or a group to leave out.
+    """
+    if unless(node):
+        return
     if isinstance(node, Target):
         yield node
     elif node.kind is not GroupKind.NOT and node.need == len(node.members):
         for member in node.members:
-            yield from targets_of(member)
+            yield from targets_of(member, unless)
 
 
 def required_targets(workload: Workload, stack: Stack) -> list[tuple[ContainerWait, Target]]:
