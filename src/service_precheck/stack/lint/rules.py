@@ -23,7 +23,7 @@ from service_precheck.stack.lint.upgrades.unsafe import UnsafeWait, merged_warni
 from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.model.containers.resolved import resolved_containers
 from service_precheck.stack.model.needs.edges import Edge, needs
-from service_precheck.stack.model.objects.base import IGNORE, Object
+from service_precheck.stack.model.objects.base import IGNORE
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.startup import Startup
@@ -37,16 +37,12 @@ def findings(startup: Startup) -> Iterator[Finding]:
     """Yield each problem in a stack once, the errors first, unless an annotation ignores it."""
     seen = set()
     for finding in sorted(_all(startup), key=lambda finding: finding.level != Level.ERROR):
-        if finding.rule in _ignored_rules(finding.subject) + _ignored_rules(finding.location):
+        if finding.rule in finding.subject.listed_in(IGNORE) + finding.location.listed_in(IGNORE):
             continue
         key = finding.rule, finding.subject, finding.cause or finding.problem
         if key not in seen:
             seen.add(key)
             yield finding
-
-
-def _ignored_rules(subject: Object) -> list[str]:
-    return subject.annotations.get(IGNORE, "").replace(",", " ").split()
 
 
 def _all(startup: Startup) -> Iterator[Finding]:

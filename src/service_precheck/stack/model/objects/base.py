@@ -94,6 +94,10 @@ class Object:
         """The annotations of the object."""
         return self.metadata.annotations
 
+    def listed_in(self, annotation: str) -> list[str]:
+        """Return the names in an annotation, such as those of hooks."""
+        return self.annotations.get(annotation, "").replace(",", " ").split()
+
     @property
     def created(self) -> float:
         """The time of the object's creation in seconds since 1970, or 0 outside a cluster."""

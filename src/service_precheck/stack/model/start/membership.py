@@ -55,20 +55,15 @@ def health_checks(release: Release, stack: Stack, operation: Operation) -> list[
         checked = [
             stack.named(item.kind, item.namespace, item.name) for item in release.health_checks
         ]
-    awaited: list[Workload | Release] = []
-    for member in checked:
-        match member:
-            case Workload() if runs_at_start(member):
-                awaited.append(member)
-            case Release() if member != release:
-                awaited.append(member)
-    return awaited
+
+    others = (item for item in checked if isinstance(item, Workload | Release) and item != release)
+    return [item for item in others if isinstance(item, Release) or runs_at_start(item)]
 
 
 def helm_waits_for(member: Object, release: Release | None, operation: Operation) -> bool:
     """Return True if a HelmRelease, or else `helm --wait`, waits for one of its objects."""
     lifetime = member.lifetime if isinstance(member, Workload) else None
-    if hooks_of(member, HOOK):
+    if member.listed_in(HOOK):
         return lifetime in (Lifetime.TASK, Lifetime.POD) and is_hook_of(member, operation)
     if release is None:
         return lifetime is not Lifetime.TASK
@@ -80,7 +75,7 @@ def helm_waits_for(member: Object, release: Release | None, operation: Operation
 
 def is_hook_of(resource: Object, operation: Operation) -> bool:
     """Return True for a hook that Helm runs before or after an operation."""
-    return not {f"pre-{operation}", f"post-{operation}"}.isdisjoint(hooks_of(resource, HOOK))
+    return not {f"pre-{operation}", f"post-{operation}"}.isdisjoint(resource.listed_in(HOOK))
 
 
 def takes_part(resource: Object, stack: Stack, operation: Operation) -> bool:
@@ -88,12 +83,7 @@ def takes_part(resource: Object, stack: Stack, operation: Operation) -> bool:
     gitops_object = applier(resource, stack)
     if gitops_object and gitops_object.kind != "helmrelease":
         return True
-    return not hooks_of(resource, HOOK) or is_hook_of(resource, operation)
-
-
-def hooks_of(resource: Object, annotation: str) -> list[str]:
-    """Return the names in an annotation for hooks."""
-    return resource.annotations.get(annotation, "").replace(",", " ").split()
+    return not resource.listed_in(HOOK) or is_hook_of(resource, operation)
 
 
 def runs_at_start(workload: Workload) -> bool:

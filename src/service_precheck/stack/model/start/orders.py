@@ -19,7 +19,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.producer import applier
 
-from .membership import Operation, helm_waits_for, hooks_of, owner_chain, runs_at_start
+from .membership import Operation, helm_waits_for, owner_chain, runs_at_start
 
 WEIGHT = "helm.sh/hook-weight"
 ARGO_HOOK, WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"
@@ -198,7 +198,7 @@ def _checks_applications(stack: Stack) -> bool:
 
 
 def _helm_rank(resource: Object, operation: Operation) -> Rank | None:
-    if hooks := hooks_of(resource, HOOK):
+    if hooks := resource.listed_in(HOOK):
         weight = _number(resource.annotations.get(WEIGHT, ""))
         rank = _hook_rank(hooks, _HELM_PHASES[operation], weight)
         return rank and Rank(rank.phase, weight, resource.name)
@@ -208,9 +208,9 @@ def _helm_rank(resource: Object, operation: Operation) -> Rank | None:
 def _argo_rank(resource: Object, *, is_tracked: bool) -> Rank | None:
     annotations = resource.annotations
     wave = _number(annotations.get(WAVE, ""))
-    if hooks := hooks_of(resource, ARGO_HOOK):
+    if hooks := resource.listed_in(ARGO_HOOK):
         return _hook_rank(hooks, _ARGO_PHASES, wave)
-    hooks = hooks_of(resource, HOOK)
+    hooks = resource.listed_in(HOOK)
     if not hooks:
         return Rank(Phase.DURING, wave)
     if not is_tracked:
