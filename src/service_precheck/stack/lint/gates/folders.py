@@ -7,12 +7,13 @@ from fnmatch import fnmatchcase
 
 from service_precheck.core.project import documentation
 from service_precheck.stack.lint.findings import Finding, Level, Rule
-from service_precheck.stack.model.api.injection import is_injected, is_opened
+from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.model.api.sources import VolumeMount
 from service_precheck.stack.model.containers.gates import gate, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.targets.app_image import APP_IMAGE, is_in_image, prefix_advice
 
+from .exits import is_closed
 from .programs import has_only_our_files
 
 # This matches `shop`, `shop:2` and `shop:2@DIGEST`, but not `shop@DIGEST`, whose tag is unknown.
@@ -22,9 +23,7 @@ _TAGGED = re.compile(r"(?P<repository>[^@]+?)(:(?P<tag>[\w.-]+)(@.*)?)?")
 def check_folders(container: ResolvedContainer) -> Iterator[Finding]:
     """Yield a finding for each folder that no mount supplies, or only another version's image."""
     spec, workload = container.spec, container.workload
-    if not is_gate(spec) or not has_only_our_files(container):
-        return
-    if is_injected(spec) and is_opened(workload.template):
+    if not is_gate(spec) or not has_only_our_files(container) or not is_closed(container):
         return
     for folder in gate(container).folders:
         path = posixpath.normpath(posixpath.join("/", spec.working_dir, folder))
