@@ -5,10 +5,9 @@ from dataclasses import replace
 
 from service_precheck.stack.lint.connections.lookups import is_connection
 from service_precheck.stack.model.names.hosts import LOCAL
-from service_precheck.stack.model.needs.edges import Edge, wait_edges
+from service_precheck.stack.model.needs.edges import wait_edges
 from service_precheck.stack.model.needs.migrations import waits_for_schema
 from service_precheck.stack.model.needs.waits import ContainerWait, required_targets
-from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import PROBES, Where, Workload
@@ -125,23 +124,15 @@ def _changes_for_peers(subject: Workload | Release, stack: Stack) -> Iterator[st
     service = stack.services.get((subject.namespace, subject.spec.service_name))
     if service is None or not service.is_headless:
         return
-    edges = [edge for edge in wait_edges(subject, stack) if _is_for_peer(edge, service)]
+    hosts = (edge for edge in wait_edges(subject, stack) if not edge.names_object)
+    edges = [edge for edge in hosts if edge.is_sure and edge.server == service]
     if not edges:
         return
-    if any(map(_connects_before_start, edges)):
+    early = (edge for edge in edges if edge.wait and edge.wait.where is not Where.READINESS_PROBE)
+    if any(map(is_connection, early)):
         yield "wait only for their DNS names, without a port"
     pods = {edge.address.partition(".")[0] for edge in edges}
     if subject.is_ordered and pods.intersection(subject.pod_names[1:]):
         yield "set podManagementPolicy: Parallel"
     if not service.publishes_early:
         yield f"set publishNotReadyAddresses: true in {service}"
-
-
-def _is_for_peer(edge: Edge, service: Service) -> bool:
-    return edge.is_sure and edge.server == service and not edge.names_object
-
-
-def _connects_before_start(edge: Edge) -> bool:
-    if edge.wait and edge.wait.where is Where.READINESS_PROBE:
-        return False
-    return is_connection(edge)

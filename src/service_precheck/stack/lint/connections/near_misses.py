@@ -60,19 +60,13 @@ def _by_spelling(edge: Edge, name: str, others: list[Service], port: int | None)
     with_port = [other.name for other in others if port in other.ports]
     near = similar(name, _names(_accepting(others, edge.port)))
     if near:
-        has_telling_port = near[0] in with_port and port not in _WEB_PORTS
-        return NearMiss(near, _is_clear(edge, name, near[0], has_telling_port=has_telling_port))
+        meant = near[0]
+        has_telling_port = meant in with_port and port not in _WEB_PORTS
+        is_related = has_telling_port and (name in meant or meant in name)
+        return NearMiss(near, is_clear=edge.blocks or is_related or is_typo(name, meant))
     if prefixed := _with_prefix(edge.client, name, with_port):
         return prefixed
     return NearMiss(similar(name, _names(others)), is_clear=False)
-
-
-def _is_clear(edge: Edge, written: str, meant: str, *, has_telling_port: bool) -> bool:
-    if edge.blocks or is_typo(written, meant):
-        return True
-    if not has_telling_port:
-        return False
-    return written in meant or meant in written
 
 
 def _with_prefix(client: Object, name: str, services: list[str]) -> NearMiss | None:
@@ -113,11 +107,7 @@ def _names(services: list[Service]) -> list[str]:
 
 
 def _accepting(services: list[Service], port: int | None) -> list[Service]:
-    return [service for service in services if _accepts(service, port)]
-
-
-def _accepts(service: Service, port: int | None) -> bool:
-    """Return True unless it is known that a Service does not have a port."""
-    if port is None or service.is_headless:
-        return True
-    return not service.ports or port in service.ports
+    """Return the Services of which it is not known that they lack a port."""
+    if port is None:
+        return services
+    return [item for item in services if item.is_headless or not item.ports or port in item.ports]

@@ -99,13 +99,11 @@ def _harmful_timeouts(found: GateCall, workload: Workload) -> Iterator[Finding]:
     for option, seconds in _failing_timeouts(found):
         if workload.lifetime is not Lifetime.ENDLESS:
             problem = f"the gate in an init container has {option}, so a slow server makes it fail"
-            remedy = f"remove {option}"
         elif seconds < _MIN_TIMEOUT_SECONDS:
             problem = (
                 f"the gate in an init container has a short {option}. After repeated timeouts, "
                 "the pod goes into Init:CrashLoopBackOff, which delays its start"
             )
-            remedy = f"remove {option}"
         else:
             continue
-        yield Finding(Level.WARNING, Rule.TIMEOUT, workload, problem, remedy)
+        yield Finding(Level.WARNING, Rule.TIMEOUT, workload, problem, f"remove {option}")

@@ -37,9 +37,7 @@ def check_rights(
     # The role `view` cannot read the roles of a cluster.
     if needed is None or workload.is_live or _is_granted(needed, workload, stack):
         return
-    what = needed.resource
-    if not what:
-        what = f"this kind of the API group {needed.group}"
+    what = needed.resource or f"this kind of the API group {needed.group}"
     problem = f"it waits for {target}, but no role lets it list {what}"
     remedy = f"add the manifests that this command prints: {rbac_command(workload, target, stack)}"
     yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator
+from itertools import chain
 
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.lint.connections.check import check_connection
@@ -9,10 +10,7 @@ from service_precheck.stack.lint.findings import short_form
 from service_precheck.stack.lint.gates.exits import is_undecided
 from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.gates import gate, is_gate
-from service_precheck.stack.model.containers.resolved import (
-    ResolvedContainer,
-    resolved_containers,
-)
+from service_precheck.stack.model.containers.resolved import resolved_containers
 from service_precheck.stack.model.names.hosts import lacking_svc, place_of
 from service_precheck.stack.model.needs.edges import wait_edges
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
@@ -28,7 +26,8 @@ def skip_notes(stacks: list[Stack]) -> Iterator[str]:
 
     variables: set[str] = set()
     workloads, undecided = set(), set()
-    for container in _containers(stacks):
+    pods = (resolved_containers(item, stack) for stack in stacks for item in stack.workloads)
+    for container in chain.from_iterable(pods):
         if is_gate(container.spec):
             variables.update(f"env({name})" for name in gate(container).unknown)
             if container.workload.is_live and is_undecided(container):
@@ -82,12 +81,6 @@ def _why_outside(namespace: str) -> str:
         return "not found in the input; for a name like SERVICE.NAMESPACE, add -n NAMESPACE"
     advice = f"if you deploy the files to that namespace, add -n {namespace}"
     return f"the input has no objects in the namespace {namespace}; {advice}"
-
-
-def _containers(stacks: list[Stack]) -> Iterator[ResolvedContainer]:
-    for stack in stacks:
-        for workload in stack.workloads:
-            yield from resolved_containers(workload, stack)
 
 
 def _listing(names: set[str]) -> str:

@@ -133,7 +133,5 @@ def _database(client: Workload, stack: Stack) -> str:
 
 def _is_replaced(job: Workload) -> bool:
     """Return True if Helm, Argo CD or Flux deletes a Job to run it again."""
-    for annotation, word in _REPLACING_ANNOTATIONS.items():
-        if word in job.annotations.get(annotation, "").lower():
-            return True
-    return False
+    marks = _REPLACING_ANNOTATIONS.items()
+    return any(word in job.annotations.get(name, "").lower() for name, word in marks)

@@ -12,7 +12,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import servers, services_of
-from service_precheck.stack.shell.waits import Resource, Wait
+from service_precheck.stack.shell.waits import Resource
 
 from .quorums import is_quorum, majority, wait_for_members
 from .requirements import RequiredTarget
@@ -106,17 +106,11 @@ def _needs_every_pod(required: RequiredTarget) -> bool:
         return True
     if required.lifetime is not Lifetime.ENDLESS:
         return False
-    return required.wait.is_gate or _command_needs_every_pod(check)
-
-
-def _command_needs_every_pod(check: Wait | None) -> bool:
-    """Return False for `kubectl get`, and for conditions of a workload, such as Available."""
     if check is None or not isinstance(check.subject, Resource):
-        return False
+        return required.wait.is_gate
+    # `kubectl get`, and a condition of a workload such as Available, need fewer pods.
     verb = check.arguments.kubectl_verb
-    if verb == "get":
-        return False
-    return verb == "rollout" or bool(check.subject.selector)
+    return verb == "rollout" or (verb != "get" and bool(check.subject.selector))
 
 
 def _has_at_most_one_pod(server: Workload, stack: Stack) -> bool:
