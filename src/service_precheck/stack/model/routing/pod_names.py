@@ -11,14 +11,7 @@ from .faults import Fault, NoSuchPod, OldSubdomain, OtherServiceName
 from .ports import members
 from .selectors import pods_behind, servers, services_of
 
-
-def has_host_name(member: Workload, name: str) -> bool:
-    """Return True if a pod, or one pod of a workload, has a host name."""
-    if name == member.pod.hostname:
-        return True
-    if member.traits.numbers_pods:
-        return set_of(name) == member.name
-    return name in member.pod_names
+_ByName = dict[str, list[Workload]]
 
 
 def host_of_pod(pod: str, namespace: str, stack: Stack) -> str | None:
@@ -33,19 +26,22 @@ def host_of_pod(pod: str, namespace: str, stack: Stack) -> str | None:
 
 def members_named(service: Service, name: str, stack: Stack) -> list[Workload]:
     """Return the pods and workloads behind a Service that have a host name."""
-    index = _members_by_name(service, stack)
-    candidates = dict.fromkeys(index.get(name, []) + index.get(set_of(name), []))
-    return [member for member in candidates if has_host_name(member, name)]
+    named, numbered = _members_by_name(service, stack)
+    return list(dict.fromkeys(named.get(name, []) + numbered.get(set_of(name), [])))
 
 
 @once_per_stack
-def _members_by_name(service: Service, stack: Stack) -> dict[str, list[Workload]]:
-    index = defaultdict(list)
+def _members_by_name(service: Service, stack: Stack) -> tuple[_ByName, _ByName]:
+    """Return the members by the host names of their pods, and the StatefulSets by their names."""
+    named, numbered = defaultdict(list), defaultdict(list)
     for member in members(service, stack):
-        index[member.name].append(member)
         if member.pod.hostname:
-            index[member.pod.hostname].append(member)
-    return index
+            named[member.pod.hostname].append(member)
+        if member.traits.numbers_pods:
+            numbered[member.name].append(member)
+        elif member.pod_names:
+            named[member.name].append(member)
+    return named, numbered
 
 
 def pod_name_fault(service: Service, pod: str, stack: Stack) -> Fault | None:

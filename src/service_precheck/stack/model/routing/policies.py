@@ -68,7 +68,7 @@ def _blocking(
     for policy in policies:
         rules = policy.spec.egress if direction is _Direction.EGRESS else policy.spec.ingress
         for rule in rules:
-            if _allows_port(rule, port) and _allows_peer(rule, other, policy.namespace, stack):
+            if _allows(rule, other, port, policy.namespace, stack):
                 return []
     return policies
 
@@ -94,10 +94,12 @@ def _directions(policy: NetworkPolicy) -> Sequence[str]:
     return [_Direction.INGRESS]
 
 
-def _allows_port(rule: PolicyRule, port: _Port) -> bool:
-    if not rule.ports:
-        return True
-    return any(_is_port(allowed, port) for allowed in rule.ports)
+def _allows(rule: PolicyRule, other: _Peer, port: _Port, home: str, stack: Stack) -> bool:
+    """Return True if a rule allows a connection. An empty list allows all ports or all peers."""
+    if rule.ports and not any(_is_port(allowed, port) for allowed in rule.ports):
+        return False
+    peers = rule.clients + rule.servers
+    return not peers or any(_is_peer(allowed, other, home, stack) for allowed in peers)
 
 
 def _is_port(allowed: PolicyPort, port: _Port) -> bool:
@@ -110,13 +112,6 @@ def _is_port(allowed: PolicyPort, port: _Port) -> bool:
     if port.number is None:
         return False
     return allowed.port <= port.number <= max(allowed.port, allowed.end_port)
-
-
-def _allows_peer(rule: PolicyRule, other: _Peer, home: str, stack: Stack) -> bool:
-    peers = rule.clients + rule.servers
-    if not peers:
-        return True
-    return any(_is_peer(allowed, other, home, stack) for allowed in peers)
 
 
 def _is_peer(allowed: PolicyPeer, other: _Peer, home: str, stack: Stack) -> bool:
