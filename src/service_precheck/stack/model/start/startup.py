@@ -13,7 +13,7 @@ from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
-from functools import cache
+from functools import cache, partial
 from itertools import pairwise
 from typing import NamedTuple, cast
 
@@ -146,7 +146,7 @@ class Startup:
             while node not in seen:
                 seen.add(node)
                 path.append(node)
-                node = self._unmet_parts(node)[0]
+                node = next(part for part in self._parts(node) if part not in self.reached)
             if node in path:
                 yield list(_links(path[path.index(node) :]))
 
@@ -155,9 +155,6 @@ class Startup:
         ready: Need | Stage = Need(_ready(later))
         needed: set[Need | Stage] = reachable(ready, self._parts)
         return any(isinstance(part, Stage) and part.subject == earlier for part in needed)
-
-    def _unmet_parts(self, node: Need | Stage) -> list[Need | Stage]:
-        return [part for part in self._parts(node) if part not in self.reached]
 
     def _parts(self, node: Need | Stage) -> Sequence[Need | Stage]:
         return node.parts if isinstance(node, Need) else self._needs[node]
@@ -198,7 +195,8 @@ class Startup:
             held = _held_back(wait, workload)
             if wait.is_sure and held:
                 needs.append((held, Need([self._to_pass(wait.node, wait, workload)], reason=wait)))
-        for wait, migrators in awaited_migrations(workload, self.stack, self._takes_part):
+        runs = partial(takes_part, stack=self.stack, operation=self._operation)
+        for wait, migrators in awaited_migrations(workload, self.stack, runs):
             if held := _held_back(wait, workload):
                 # A pod may migrate before its own waits, so its existence is enough.
                 pods = [stages(migrator, Milestone.ADDRESS)[0] for migrator in migrators]
@@ -214,9 +212,6 @@ class Startup:
             for milestone, need in needs:
                 self._needs[Stage(workload, milestone, pod)].append(need)
             before = ready
-
-    def _takes_part(self, workload: Workload) -> bool:
-        return takes_part(workload, self.stack, self._operation)
 
     def _add_release(self, release: Release) -> None:
         applied, ready = Stage(release, Milestone.STARTED), Stage(release, Milestone.READY)
