@@ -41,18 +41,16 @@ _ADVICE = re.compile(
     r"#(?:[\w-]+-(?:file|env)|(?:cert-)?key)=(?:(?:PATH|NAME|VARIABLE)(?![^\s#,;)])|\s)"
 )
 # Go puts a colon between an action and its error: `load signing key: Get "http://vault": ...`.
+# PostgreSQL does so after a constraint: `"users_email_key": Key (email)=(x) is duplicated`.
 _WRAPPED = re.compile(
     r'(?:Get|Head|Post|Put|Patch|Delete) \\?"https?://|dial (?:tcp|udp)\b|(?:open|read|stat) /'
     r'|context (?:deadline|canceled)|[a-z.]+ \\?"[\w.-]+\\?" (?:not found|is forbidden)'
+    r"|Key \(|duplicate key"
     r"|(?i:(?:access|permission) denied|(?:failed|unable) to |timed out|(?:could|does) not "
     r"|(?:file )?not (?:found|set)\b|no (?:such|valid) |40[13] [FU]|connection re|rpc error)"
 )
 # The name of a volume may contain any word: `failed for volume "smtp-credentials" : ...`.
 _VOLUME_NAME = re.compile(r'\bfor volume \\?"[\w.-]+$')
-# `"users_email_key": Key (email)` and `index users_email_key: duplicate key`
-_DETAIL = re.compile(r'key(?:\\?")?: Key \(')
-_DUPLICATE = re.compile(r'key(?:\\?")?: duplicate key')
-_CONSTRAINT = re.compile(r"\b(?:index|constraint) \S+$")
 # `secret "db" not found`
 _MISSING_SECRET = re.compile(
     r'[Ss]ecrets? \\?"?[a-z0-9./-]+\\?"? (?:not found|does not exist|is forbidden)'
@@ -133,10 +131,7 @@ def _is_harmless(found: re.Match[str]) -> bool:
     # `/etc/tls/tls.key: permission denied` and `token-service:80`
     is_address = "/" in word or (re.match(r"\d+\b", value) and "-" in word)
     is_error = _WRAPPED.match(line, found.start("value")) or _VOLUME_NAME.search(before[-300:])
-    # PostgreSQL's detail follows the name of a constraint.
-    is_detail = _DETAIL.match(line, found.start())
-    is_duplicate = _DUPLICATE.match(line, found.start()) and _CONSTRAINT.search(before)
-    return found["sign"] == ":" and bool(is_address or is_error or is_detail or is_duplicate)
+    return found["sign"] == ":" and bool(is_address or is_error)
 
 
 def _following(found: re.Match[str]) -> str:
