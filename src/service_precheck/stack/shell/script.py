@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from itertools import dropwhile, takewhile, zip_longest
 from posixpath import basename, join
+from typing import NamedTuple
 
 from tree_sitter import Node
 
@@ -36,8 +37,7 @@ _LOOPS = ("c_style_for_statement", "for_statement", "while_statement")
 _EXPRESSIONS = ("binary_expression", "test_command", "unary_expression")
 
 
-@dataclass(frozen=True)
-class Context:
+class Context(NamedTuple):
     """The place of a command in its script.
 
     goal: True if the script needs the command to succeed, False to fail, and None if unknown.
@@ -57,15 +57,19 @@ class Context:
     is_background: bool = False
     is_inspected: bool = False
     is_saved: bool = False
-    stdin: str = field(default=UNKNOWN, repr=False)
+    stdin: str = UNKNOWN
+
+    def __repr__(self) -> str:
+        """Return the fields without `stdin`, which may contain a secret."""
+        return f"Context{self[:-1]}"
 
     def negated(self) -> Context:
         """Return the context after a `!`."""
-        return self if self.goal is None else replace(self, goal=not self.goal)
+        return self if self.goal is None else self._replace(goal=not self.goal)
 
     def doubted(self, has_doubt: bool = True) -> Context:
         """Return a context that is not certain if there is a doubt."""
-        return replace(self, is_certain=False) if has_doubt else self
+        return self._replace(is_certain=False) if has_doubt else self
 
 
 @dataclass(frozen=True)
@@ -186,7 +190,7 @@ class _Walk:
 
     def _evaluate(self, script: str, context: Context) -> str:
         self._spend(len(script) // 5)
-        return self._visit(parse(script), replace(context, stdin=UNKNOWN))
+        return self._visit(parse(script), context._replace(stdin=UNKNOWN))
 
     def _apply_effect(self, program: str, arguments: list[str], context: Context) -> None:
         """Apply a command that changes the shell's own state, or the known files."""
@@ -250,7 +254,7 @@ class _Walk:
             case "redirected_statement":
                 body = node.child_by_field_name("body")
                 if any(map(_saves_output, node.children)):
-                    context = replace(context, is_saved=True)
+                    context = context._replace(is_saved=True)
                 output = self._visit(body, context) if body else self._command(node, context)
             case "test_command":
                 self.run(["test", *self._operands(node)[1:-1]], context)
@@ -270,7 +274,7 @@ class _Walk:
                 self._if(node, context)
             case "case_item" | "else_clause":
                 with self._branch():
-                    self._block(node.children, replace(context, is_conditional=True))
+                    self._block(node.children, context._replace(is_conditional=True))
             case "while_statement":
                 self._while(node, context)
             case "for_statement" | "c_style_for_statement":
@@ -288,18 +292,18 @@ class _Walk:
         outputs = []
         for node, following in zip_longest(nodes, nodes[1:]):
             if following and following.type == "&":
-                self._visit(node, replace(context, is_background=True))
+                self._visit(node, context._replace(is_background=True))
             elif node.is_named and node.type != "comment":
                 outputs.append(self._visit(node, context))
                 if node.type in ("if_statement", "list") and self._jumps(node)[_Jump.LEAVE]:
-                    context = replace(context, is_conditional=True)
+                    context = context._replace(is_conditional=True)
         return outputs[0] if len(outputs) == 1 else UNKNOWN
 
     def _substitute(self, node: Node) -> str:
         """Follow `$(...)`. Outside a loop, a script that only stores a reply may do without it."""
-        context = replace(self._contexts[-1], goal=None, is_inspected=True)
+        context = self._contexts[-1]._replace(goal=None, is_inspected=True)
         if _is_stored(node):
-            context = replace(context, is_saved=True).doubted(not context.is_retried)
+            context = context._replace(is_saved=True).doubted(not context.is_retried)
         with self._subshell():
             return self._block(node.children, context)
 
@@ -314,7 +318,7 @@ class _Walk:
         output_path = ""
         for redirect in redirections:
             if redirect.type != "file_redirect":
-                context = replace(context, stdin=self._here_text(redirect))
+                context = context._replace(stdin=self._here_text(redirect))
                 continue
             destinations = self._scope.words(redirect.children_by_field_name("destination"))
             if not destinations:
@@ -336,7 +340,7 @@ class _Walk:
         for redirect in redirections:
             pipes = [child for child in redirect.children if child.type == "pipeline"]
             rest = pipes + redirect.children_by_field_name("right")
-            self._block(rest, replace(context, stdin=output))
+            self._block(rest, context._replace(stdin=output))
         return output
 
     def _here_text(self, redirect: Node) -> str:
@@ -390,7 +394,7 @@ class _Walk:
             context = context.negated()
         for stage in stages:
             is_inspected = context.is_inspected or stage != stages[-1]
-            output = self._visit(stage, replace(context, stdin=output, is_inspected=is_inspected))
+            output = self._visit(stage, context._replace(stdin=output, is_inspected=is_inspected))
         return output
 
     def _list(self, node: Node, context: Context) -> None:
@@ -407,7 +411,7 @@ class _Walk:
         self._visit(first, context)
         if is_choice or first.type == "test_command":
             with self._branch():
-                self._visit(second, replace(context, is_conditional=True))
+                self._visit(second, context._replace(is_conditional=True))
         else:
             self._visit(second, context)
 
@@ -417,10 +421,10 @@ class _Walk:
         rest = node.children[len(condition) :]
         body = list(takewhile(lambda child: not child.type.endswith("_clause"), rest))
         is_wait = context.is_retried or self._may_fail(node)
-        self._block(condition, replace(context, goal=None).doubted(not is_wait))
+        self._block(condition, context._replace(goal=None).doubted(not is_wait))
         for branch in (body, rest[len(body) :]):
             with self._branch():
-                self._block(branch, replace(context, is_conditional=True))
+                self._block(branch, context._replace(is_conditional=True))
 
     def _while(self, node: Node, context: Context) -> None:
         """Follow `while` or `until`. If a loop has several ways out, none of them is certain."""
@@ -430,14 +434,14 @@ class _Walk:
         if self._condition_is_way_out(node, has_other_way=ways_out > 0):
             ways_out += 1
         # A loop without a way out is the container's work, and not a wait.
-        context = replace(context, is_retried=ways_out > 0).doubted(ways_out != 1)
+        context = context._replace(is_retried=ways_out > 0).doubted(ways_out != 1)
         # Only the last statement decides, as in `while CHECK; [ $? != 0 ]`.
         statements = [child for child in children(node) if child in condition]
-        self._block(statements[:-1], replace(context, goal=None).doubted())
+        self._block(statements[:-1], context._replace(goal=None).doubted())
         must_succeed = node.children[0].type == "until"
-        self._block(statements[-1:], replace(context, goal=must_succeed))
+        self._block(statements[-1:], context._replace(goal=must_succeed))
         with self._branch():
-            self._visit(body, replace(context, goal=None))
+            self._visit(body, context._replace(goal=None))
 
     def _condition_is_way_out(self, loop: Node, *, has_other_way: bool) -> bool:
         """Return True if the condition of a loop can end it, and the script then goes on."""
@@ -459,13 +463,13 @@ class _Walk:
         if self._jumps(body)[_Jump.LEAVE]:
             is_counter = all(value.isdecimal() or value == UNKNOWN for value in values)
             is_wait = is_counter and self._may_fail(node)
-            context = replace(context, is_retried=True).doubted(not is_wait)
+            context = context._replace(is_retried=True).doubted(not is_wait)
             if is_counter:
                 values = [UNKNOWN]
         for value in values:
             self._scope.variables[name] = value
             is_conditional = context.is_conditional or "$" in value
-            self._visit(body, replace(context, is_conditional=is_conditional))
+            self._visit(body, context._replace(is_conditional=is_conditional))
 
     def _may_fail(self, node: Node) -> bool:
         """Return True if a statement, or one of the next two, can end the script with an error."""
