@@ -146,7 +146,7 @@ class _Advice:
             self._leave_out(command)
             return
         for wait in waits:
-            self.add_wait(wait, is_inspected=context.is_inspected)
+            self._add_wait(wait, is_inspected=context.is_inspected)
         if context.is_inspected:
             self.left_out.append("the test of the output")
         if context.is_conditional or not context.is_certain:
@@ -159,7 +159,7 @@ class _Advice:
             self.left_out.append("other commands")
         self._reads_output = False
 
-    def add_wait(self, wait: Wait, *, is_inspected: bool = False) -> None:
+    def _add_wait(self, wait: Wait, *, is_inspected: bool) -> None:
         """Add the target for a wait, with those options that are valid for it."""
         target = self._target(wait, is_inspected=is_inspected)
         options = list(self._options(wait.arguments, is_inspected=is_inspected))

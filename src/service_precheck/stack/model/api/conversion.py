@@ -86,21 +86,17 @@ def convert[Value](
     try:
         return msgspec.convert(value, wanted, dec_hook=_timestamp)
     except msgspec.ValidationError, UnicodeError:
-        return cast("Value | None", _by_parts(value, _first_choice(wanted), path, schema_errors))
+        return cast("Value | None", _by_parts(value, wanted, path, schema_errors))
 
 
 def _timestamp(_: type, value: str) -> Timestamp:
     return Timestamp(datetime.fromisoformat(value).timestamp())
 
 
-def _first_choice(wanted: type) -> type:
-    """Return `int` for `int | None`, and any other type as it is."""
-    if get_origin(wanted) is UnionType:
-        wanted = get_args(wanted)[0]
-    return wanted
-
-
 def _by_parts(value: object, wanted: type, path: str, schema_errors: list[SchemaError]) -> object:
+    if get_origin(wanted) is UnionType:
+        # For `int | None`, only `int` counts.
+        wanted = get_args(wanted)[0]
     shape = get_origin(wanted) or wanted
     if isinstance(value, dict) and issubclass(shape, Fields):
         return _struct(value, shape, path, schema_errors)

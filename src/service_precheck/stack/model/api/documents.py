@@ -28,9 +28,6 @@ class Document:
     expected_from: Reference | None = None
     is_complete: bool = True
 
-    def __str__(self) -> str:
-        return str(self.reference)
-
     @cached_property
     def kind(self) -> str:
         """The kind as written, such as `Deployment`."""

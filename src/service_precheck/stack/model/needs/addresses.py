@@ -110,16 +110,11 @@ def _despite_their_names(
 
 def _in_arguments(values: dict[str, str], container: ResolvedContainer) -> Iterator[_Setting]:
     namespace, stack = container.workload.namespace, container.stack
-    for found in in_command(container.spec, values):
+    for found in candidates(_command_line(container.spec, values)):
         # A short option, as in `nc -z db`, often has no value of its own.
         option = found.key.name if _LONG_OPTION.match(found.key.name) else ""
         if server := _as_server(found, namespace, stack, is_setting=bool(option)):
             yield server, Origin.ARGUMENT, option
-
-
-def in_command(container: Container, values: dict[str, str]) -> tuple[Candidate, ...]:
-    """Return all that may be a host in the application's command."""
-    return candidates(_command_line(container, values))
 
 
 def _command_line(container: Container, values: dict[str, str]) -> str:
@@ -287,8 +282,4 @@ def _is_other_server(found: Candidate, namespace: str, stack: Stack, *, is_setti
 @once_per_stack
 def _public_hosts(stack: Stack) -> set[str]:
     """Return the names under which browsers reach the stack."""
-    hosts: set[str] = set()
-    for resource in stack.objects:
-        if isinstance(resource, Router):
-            hosts.update(resource.hosts)
-    return hosts
+    return {host for router in stack.all(Router) for host in router.hosts}

@@ -114,9 +114,7 @@ class Mentions:
                 address = replace(address, host=pod[1])
         place = intended_place(address.host, namespace, self._stack)
         # A request to the API server is only the means to wait for something else.
-        if place is None or place.service == "kubernetes":
-            return []
-        if "_" in address.host:
+        if place is None or place.service == "kubernetes" or "_" in address.host:
             return []
         return targets_at(address)
 

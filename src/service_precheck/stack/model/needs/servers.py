@@ -63,9 +63,7 @@ def server_of(edge: Edge, stack: Stack) -> Server:
 
 
 def _server(known: KnownService, port: int | None) -> Server:
-    if known.probe:
-        return Server(known.category, known.name, port)
-    return Server(known.category, port=port)
+    return Server(known.category, known.name if known.probe else "", port)
 
 
 def _names_telemetry(name: str) -> bool:
@@ -101,12 +99,8 @@ def _most_likely(servers: list[Server], setting: str) -> Server:
             return server
     if backing_services:
         return backing_services[0]
-    likely = [server for server in servers if server.category is Category.SERVICE]
-    if not likely:
-        likely = servers
-    if len(likely) == 1:
-        return likely[0]
-    return Server(likely[0].category)
+    likely = [server for server in servers if server.category is Category.SERVICE] or servers
+    return likely[0] if len(likely) == 1 else Server(likely[0].category)
 
 
 @dataclass(frozen=True)
