@@ -120,13 +120,6 @@ class _Argo(Order):
         return workload.name if member == workload else str(member)
 
 
-class _SyncPlace(NamedTuple):
-    """The place of an object in the sync of an Application, which may be that of an ancestor."""
-
-    member: Object
-    rank: Rank
-
-
 def orders(stack: Stack, operation: Operation) -> Iterator[Order]:
     """Yield the order within each release of Helm, and within each Application."""
     running = list(filter(runs_at_start, stack.workloads))
@@ -135,11 +128,11 @@ def orders(stack: Stack, operation: Operation) -> Iterator[Order]:
     awaits_applications = _checks_applications(stack)
     syncs = defaultdict[Reference | None, _Argo](_Argo)
     for workload in running:
-        for application, place in _sync_places(workload, stack).items():
-            is_checked = place.member == workload or awaits_applications
+        for application, member, rank in _sync_places(workload, stack):
             order = syncs[application]
-            order.add(workload, place.rank, is_awaited=is_checked)
-            order.ranked_by[workload] = place.member
+            if workload not in order.ranks:
+                order.add(workload, rank, is_awaited=member == workload or awaits_applications)
+                order.ranked_by[workload] = member
     yield from syncs.values()
 
 
@@ -160,12 +153,11 @@ def _helm_orders(workloads: list[Workload], stack: Stack, operation: Operation) 
     yield from releases.values()
 
 
-def _sync_places(resource: Object, stack: Stack) -> dict[Reference | None, _SyncPlace]:
-    """Return an object's place in each Application above it, the nearest first.
+def _sync_places(resource: Object, stack: Stack) -> Iterator[tuple[Reference | None, Object, Rank]]:
+    """Yield each Application above an object, the nearest first, with its own member's rank.
 
     None stands for an unknown Application, which may apply all files that name no other.
     """
-    places: dict[Reference | None, _SyncPlace] = {}
     for member in owner_chain(resource, stack):
         if isinstance(member, Release) and member != resource:
             break
@@ -177,8 +169,7 @@ def _sync_places(resource: Object, stack: Stack) -> dict[Reference | None, _Sync
         rank = _argo_rank(member, is_tracked=gitops_object is not None)
         if rank is None:
             break
-        places.setdefault(gitops_object, _SyncPlace(member, rank))
-    return places
+        yield gitops_object, member, rank
 
 
 def _checks_applications(stack: Stack) -> bool:
