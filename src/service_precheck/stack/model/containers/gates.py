@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import lru_cache
 
 from service_precheck.arguments import (
     ENV_FILE,
@@ -137,13 +138,16 @@ class GateCall:
 
 def is_gate(container: Container) -> bool:
     """Return True if a container runs the gate."""
-    if not _runs_our_program(container):
+    return _runs_our_program(container) and not _only_prints(tuple(_arguments(container)))
+
+
+@lru_cache
+def _only_prints(arguments: tuple[str, ...]) -> bool:
+    """Return True for `--help` and `--version`. Parsing is slow, and each rule of lint asks."""
+    if not any(word.startswith("-") for word in arguments):
         return False
-    # Parsing is slow, and only an option can ask for something else.
-    if not any(word.startswith("-") for word in container.words):
-        return True
-    parsed = read_gate_arguments(_arguments(container), {})
-    return not (parsed.wants_help or parsed.wants_version)
+    parsed = read_gate_arguments(arguments, {})
+    return parsed.wants_help or parsed.wants_version
 
 
 def _runs_our_program(container: Container) -> bool:
