@@ -26,7 +26,7 @@ from service_precheck.stack.model.start.startup import Startup
 from service_precheck.targets.auto import IGNORE, REQUIRED
 from service_precheck.targets.common_options import OPTIONAL
 
-from .exits import discover_in, is_closed, provable_settings, proven_errors
+from .exits import discover_in_shown, is_closed, provable_settings, proven_errors
 
 
 def check_empty_gate(container: ResolvedContainer, startup: Startup) -> Iterator[Finding]:
@@ -106,7 +106,7 @@ def _is_empty_by_accident(container: ResolvedContainer) -> bool:
     settings = provable_settings(container)
     if settings is None or settings.may_hide_server:
         return False
-    return not discover_in(call.auto.without(IGNORE), settings.values, container).targets
+    return not discover_in_shown(container, call.auto.without(IGNORE)).targets
 
 
 def _missing_targets(workload: Workload, startup: Startup) -> dict[str, Edge]:

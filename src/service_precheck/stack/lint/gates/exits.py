@@ -13,6 +13,7 @@ from service_precheck.stack.model.containers.discovered import guessed_targets
 from service_precheck.stack.model.containers.gates import gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.containers.shown_settings import ShownSettings, shown_settings
+from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.model.routing.localhost import may_open_during_init
 from service_precheck.targets.auto import FILE, LOGIN
@@ -21,13 +22,13 @@ from service_precheck.targets.target import Target
 
 def proven_errors(container: ResolvedContainer) -> tuple[Rule, list[InvalidInput]]:
     """Return the errors with which a gate exits, whatever the hidden values are."""
-    call = gate(container)
-    if call.auto is None or (settings := provable_settings(container)) is None:
+    call, settings = gate(container), provable_settings(container)
+    if call.auto is None or settings is None or settings.may_hide_switch:
         return Rule.EMPTY, []
-    found = discover_in(call.auto, settings.values, container)
+    found = discover_in_shown(container, call.auto)
     errors = errors_in(found, call.auto, "", may_be_empty=_may_be_empty(container))
     if any(isinstance(reason, Broken) for reason in found.skipped.values()):
-        return Rule.TARGET, [] if settings.may_hide_switch else errors
+        return Rule.TARGET, errors
     return Rule.EMPTY, [] if settings.may_hide_server else errors
 
 
@@ -45,7 +46,15 @@ def provable_settings(container: ResolvedContainer) -> ShownSettings | None:
     return shown_settings(container)
 
 
-def discover_in(auto: Target, values: dict[str, str], container: ResolvedContainer) -> Discovery:
+@once_per_instance
+def discover_in_shown(container: ResolvedContainer, auto: Target) -> Discovery:
+    """Return the servers in the `provable_settings` of a gate, which must have some."""
+    settings = shown_settings(container)
+    assert settings is not None
+    return _discover_in(auto, settings.values, container)
+
+
+def _discover_in(auto: Target, values: dict[str, str], container: ResolvedContainer) -> Discovery:
     """Return the servers in some variables of a gate. A login does not change which there are."""
     auto = auto.with_option(LOGIN, False)
 
@@ -67,7 +76,7 @@ def is_undecided(container: ResolvedContainer) -> bool:
     has_files = call.env_files or call.auto[FILE]
     if has_files and guessed_targets(call.auto, (), container, env_files=call.env_files):
         return False
-    found = discover_in(call.auto, container.expanded(), container)
+    found = _discover_in(call.auto, container.expanded(), container)
     return bool(errors_in(found, call.auto, "", may_be_empty=_may_be_empty(container)))
 
 
