@@ -77,7 +77,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
 
 def _rule(target: Target, namespace: str) -> WatchRule:
     """Return the rule that a target needs. `namespace` is the default namespace."""
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     kind = kinds.built_in(spec.kind) or _discover(target, spec.kind)
     return rule(spec.query(kind, namespace))
 

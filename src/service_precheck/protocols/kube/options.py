@@ -1,9 +1,7 @@
 """The options of a `kube:` target, their validation, and `Spec`, which reads a target."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from enum import Enum, auto
-from typing import Self
 
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.kubernetes.kinds import Kind, Query, built_in
@@ -112,9 +110,8 @@ _ENDPOINT_SLICES = Kind("endpointslice", "endpointslices", "discovery.k8s.io", "
 _PODS = Kind("pod", "pods", "", "v1")
 
 
-@dataclass(frozen=True)
 class Spec:
-    """The requirements of a `kube:` target.
+    """The requirements of a `kube:` target. Raises UsageError for an invalid path.
 
     `kind` is the kind as the target writes it. `namespace` is empty if the target names none.
     Without a `name`, the target is about all objects that match `selector`, or about all objects of
@@ -123,42 +120,20 @@ class Spec:
     even if `min_ready` is smaller.
     """
 
-    namespace: str
-    kind: str
-    name: str
-    selector: str
-    min_ready: int
-    needs_all: bool
-    conditions: tuple[str, ...]
-    paths: tuple[str, ...]
-    keys: tuple[str, ...]
-    exists: bool
-    absent: bool
-    all_namespaces: bool
-    same_node: bool
-    # The value of `#failed=`, or "" for the default of the kind.
-    failed: str
-
-    @classmethod
-    def from_target(cls, target: Target) -> Self:
-        """Return the requirements of a target. Raises UsageError for an invalid path."""
-        namespace, kind, name = read_names(target)
-        return cls(
-            namespace=namespace,
-            kind=kind,
-            name=name,
-            selector=target[SELECTOR],
-            min_ready=target[MIN] or 0,
-            needs_all=target[ALL] or target[ALL_NAMESPACES],
-            conditions=target[CONDITION],
-            paths=target[JSONPATH],
-            keys=target[KEY],
-            exists=target[EXISTS],
-            absent=target[ABSENT],
-            all_namespaces=target[ALL_NAMESPACES],
-            same_node=target[SAME_NODE],
-            failed=target[FAILED],
-        )
+    def __init__(self, target: Target) -> None:
+        self.namespace, self.kind, self.name = read_names(target)
+        self.selector = target[SELECTOR]
+        self.min_ready = target[MIN] or 0
+        self.needs_all = target[ALL] or target[ALL_NAMESPACES]
+        self.conditions = target[CONDITION]
+        self.paths = target[JSONPATH]
+        self.keys = target[KEY]
+        self.exists = target[EXISTS]
+        self.absent = target[ABSENT]
+        self.all_namespaces = target[ALL_NAMESPACES]
+        self.same_node = target[SAME_NODE]
+        # The value of `#failed=`, or "" for the default of the kind.
+        self.failed = target[FAILED]
 
     def judged_by(self, kind: Kind) -> Criterion:
         """Return the way to judge objects of this kind."""
@@ -204,7 +179,7 @@ class Spec:
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target, such as an option that does not fit the kind."""
     try:
-        spec = Spec.from_target(target)
+        spec = Spec(target)
     except UsageError as error:
         yield from error.errors
         return

@@ -108,7 +108,7 @@ class _Objects:
 
     def __init__(self, target: Target, namespace: str, attempt: Attempt) -> None:
         self._address = target.address()
-        self._spec = Spec.from_target(target)
+        self._spec = Spec(target)
         self._namespace = namespace
         self._history = attempt.state(History)
         self._view: View | None = None

@@ -55,7 +55,7 @@ def check_object(workload: Workload, edge: Edge, stack: Stack) -> Iterator[Findi
 
 def _includes_own_pod(target: Target, workload: Workload) -> bool:
     """Return True if a `kube:` target is about all pods in the gate's own namespace."""
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     if spec.name or spec.selector or names_cluster(target):
         return False
     if spec.namespace not in ("", workload.namespace):

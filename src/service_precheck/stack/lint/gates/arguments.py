@@ -53,7 +53,7 @@ def _missing_node_name(found: GateCall, container: ResolvedContainer) -> Iterato
     for target in found.leaves:
         if target.scheme.name != "kube":
             continue
-        if Spec.from_target(target).same_node and not container.may_have("NODE_NAME"):
+        if Spec(target).same_node and not container.may_have("NODE_NAME"):
             problem = f"it waits for {target}, but the environment variable NODE_NAME is not set"
             yield Finding(Level.ERROR, Rule.TARGET, container.workload, problem, NODE_NAME_HINT)
 

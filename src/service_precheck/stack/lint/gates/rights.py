@@ -45,7 +45,7 @@ def check_rights(
 
 def _needed_rule(target: Target, namespace: str) -> rights.WatchRule | None:
     """Return the rule for a target. The plural of a custom kind is unknown, and so is ""."""
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     kind = built_in(spec.kind)
     if kind is None:
         if names_cluster(target):

@@ -71,7 +71,7 @@ def _outside(stack: Stack) -> list[tuple[str, Target]]:
 
 def _namespace_of(target: Target, client: Workload, stack: Stack) -> str:
     if target.scheme.name == "kube":
-        return Spec.from_target(target).namespace or client.namespace
+        return Spec(target).namespace or client.namespace
     place = place_of(lacking_svc(target.host) or target.host, client.namespace, stack)
     return place.namespace if place else ""
 

@@ -31,7 +31,7 @@ class RequiredTarget:
         """The meaning of a `kube:` target, or None for another scheme."""
         if self.target.scheme.name != "kube":
             return None
-        return Spec.from_target(self.target)
+        return Spec(self.target)
 
     @property
     def lifetime(self) -> Lifetime | None:

@@ -14,7 +14,7 @@ from .hosts import service_at, set_with_pod
 
 def name_of(target: Target, workload: Workload) -> Reference | None:
     """Return the object that a `kube:` target needs to be ready, if the model knows its kind."""
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     kind = workload_kind_named(spec.kind) or built_in(spec.kind)
     if kind is None or not spec.name:
         return None

@@ -233,7 +233,7 @@ class _Program:
         """Return True if a target leads to the workload's own pods."""
         workload, stack = self._workload, self._container.stack
         if target.scheme.name == "kube":
-            spec = Spec.from_target(target)
+            spec = Spec(target)
             return spec.name in workload.pod_names and spec.namespace in ("", workload.namespace)
         place = place_of(target.host, workload.namespace, stack)
         service = service_of(place, stack)

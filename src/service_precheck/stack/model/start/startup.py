@@ -331,7 +331,7 @@ class Startup:
             return self._behind(found, "", is_name=False)
         if not isinstance(found, Workload):
             return self._applied(found) if found else _MET
-        spec = Spec.from_target(target)
+        spec = Spec(target)
         if found.lifetime is not Lifetime.POD and found.name == spec.name:
             return Need(_ready(found))
         if _is_about_ready(spec) and spec.name in found.pod_names:
@@ -345,7 +345,7 @@ class Startup:
         created. So one object can be enough, unless the gate's own workload is selected, which
         always exists.
         """
-        spec = Spec.from_target(target)
+        spec = Spec(target)
         traits = workload_kind_named(spec.kind)
         if traits is None or not _needs_selected_objects(target):
             return []
@@ -430,7 +430,7 @@ def _links(cycle: list[Need | Stage]) -> Iterator[Link]:
 
 def _needs_selected_objects(target: Target) -> bool:
     """Return True if only ready objects of this stack can satisfy a target with a selector."""
-    spec = Spec.from_target(target)
+    spec = Spec(target)
     if spec.absent or spec.exists:
         return False
     if names_cluster(target):

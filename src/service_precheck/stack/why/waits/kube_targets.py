@@ -42,7 +42,7 @@ class KubeTarget:
         self._cluster = waiter.cluster
         self._target = target
         self._name = described(target)
-        self._spec = Spec.from_target(target)
+        self._spec = Spec(target)
         self._namespace = self._spec.namespace or waiter.pod.namespace
         self._kind = self._known_kind()
 
