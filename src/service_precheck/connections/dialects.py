@@ -1,5 +1,8 @@
 """SQLAlchemy's dialects: which schemes name one, and which packages they need."""
 
+import sys
+from functools import cache
+
 from service_precheck.system.extras import SQL, Images, Requirement
 
 _IN_FULL_IMAGE = ("pymssql", "oracledb")
@@ -38,7 +41,12 @@ def example(name: str) -> str:
 
 def is_installed(name: str) -> bool:
     """Return True if an installed package adds a dialect with this scheme."""
+    return name in _installed(tuple(sys.path))
+
+
+@cache
+def _installed(_path: tuple[str, ...]) -> set[str]:
+    """Return the dialects on this `sys.path`. The search reads a file of each package there."""
     from importlib.metadata import entry_points  # noqa: PLC0415 only for other packages
 
-    installed = entry_points(group="sqlalchemy.dialects")
-    return any(entry.name.replace(".", "+") == name for entry in installed)
+    return {entry.name.replace(".", "+") for entry in entry_points(group="sqlalchemy.dialects")}
