@@ -99,10 +99,9 @@ LOCK = .venv-lock/bin/uv pip compile --quiet --generate-hashes --system-certs \
 	--no-emit-index-url --no-emit-find-links --no-emit-package service-precheck \
 	--custom-compile-command "make lock" --python-version $(PYTHON_VERSION) $(ARGS)
 LIKE_DEV := --constraints requirements/dev.txt
-# The image has Debian's cryptography. Only rich's Markdown, syntax highlighting and tracebacks
-# import the other three packages, and we use none of them.
+# Only rich's Markdown, syntax highlighting and tracebacks import these, and we use none of them.
 FOR_IMAGE := --python-platform linux $(LIKE_DEV) \
-	$(addprefix --no-emit-package=,cryptography markdown-it-py mdurl pygments)
+	$(addprefix --no-emit-package=,markdown-it-py mdurl pygments)
 
 .PHONY: lock
 lock: PYTHON ?= $(call find-python,ensurepip)

@@ -26,6 +26,7 @@ from .packages import MACHINES, Archive, Failed, Package
 from .python import FULL_MODULES, OMITTED_MODULES, PYTHON, SITE_PACKAGES
 from .toolchain import Toolchain, native_architecture
 from .variants import Variant
+from .wheels import Wheel
 
 # Patterns for the files of wheels that are not in the image.
 OMITTED_FILES = (
@@ -70,12 +71,12 @@ class Layers:
         self,
         archive: Archive,
         toolchain: Toolchain,
-        project: wheels.Wheel,
+        project: Wheel,
         *,
         offline: bool = False,
     ) -> None:
         self._archive, self._toolchain = archive, toolchain
-        self.wheels = cache(
+        self._download = cache(
             partial(wheels.download, architecture=archive.architecture, offline=offline)
         )
         self._conda = conda.locked(archive.architecture)
@@ -99,6 +100,11 @@ class Layers:
         }
         return self._bottom | middle | self._top
 
+    def wheels(self, variant: Variant) -> list[Wheel]:
+        """Return an image's wheels. Its lock file also has cryptography, for the GitHub Action."""
+        downloaded = self._download(variant)
+        return [wheel for wheel in downloaded if not wheel.filename.startswith("cryptography-")]
+
     def _base_for(self, libraries: Layer, omitted_modules: tuple[str, ...]) -> Layer:
         """Return Python, and the files of the system that it and the libraries need."""
         archive, toolchain = self._archive, self._toolchain
@@ -117,7 +123,7 @@ class Layers:
         return _compile(added, self._toolchain, keep_docstrings=True)
 
 
-def _unpack(packages: Iterable[wheels.Wheel]) -> Layer:
+def _unpack(packages: Iterable[Wheel]) -> Layer:
     """Return the files of these wheels, in the folder where Python looks for them."""
     return {
         f"{SITE_PACKAGES}/{path}": File(data)
@@ -136,7 +142,7 @@ def _strip(layer: Layer, toolchain: Toolchain) -> Layer:
     }
 
 
-def _scripts(wheel: wheels.Wheel) -> Layer:
+def _scripts(wheel: Wheel) -> Layer:
     """Return the commands that a wheel declares."""
     layer = {}
     for entry_point in wheel.distribution.entry_points.select(group="console_scripts"):

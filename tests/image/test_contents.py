@@ -183,6 +183,8 @@ def test_python_packages_are_locked_and_listed(image: Image, variant: Variant, b
     """The lock file, the image and the bill of materials agree. Each package has a licence."""
     lock = (ROOT / variant.lock_file).read_text()
     locked = dict(re.findall(r"^(\S+)==(\S+)", lock, re.MULTILINE))
+    # Only the GitHub Action installs this wheel. The image has Debian's package.
+    del locked["cryptography"]
     paths = "\n".join(name for layer in image.layers()[:-1] for name in layer.getnames())
     installed = re.findall(r"/(\w+)-([^/]+)\.dist-info/METADATA", paths)
     assert {name.lower().replace("_", "-"): version for name, version in installed} == locked
