@@ -48,6 +48,7 @@ from harness.sockets import Behaviour, Connection, Server
 from harness.tls import TLS, Authority, Certificate
 from service_precheck import reading
 from service_precheck.core.errors import NotReady, UsageError
+from service_precheck.net import scram
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets import schemes
@@ -317,7 +318,11 @@ def _unread(channel: socket.socket) -> int:
 @contextlib.contextmanager
 def steady_random() -> Iterator[None]:
     """Replace the probe's random bytes with constants."""
-    with mock.patch("secrets.token_bytes", lambda size: (b"service-precheck" * size)[:size]):
+
+    def fixed(size: int) -> bytes:
+        return (b"service-precheck" * size)[:size]
+
+    with mock.patch("secrets.token_bytes", fixed), mock.patch.object(scram, "urandom", fixed):
         yield
 
 

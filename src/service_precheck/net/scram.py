@@ -8,10 +8,10 @@ use scramp.
 import binascii
 import hashlib
 import hmac
-import os
 from base64 import b64decode, b64encode
 from contextlib import suppress
 from functools import lru_cache
+from os import urandom
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked, cannot_log_in
@@ -48,7 +48,7 @@ class Scram:
     ) -> None:
         self._digest = _DIGESTS[mechanism]
         self._password = password.encode()
-        self._nonce = b64encode(os.urandom(_NONCE_BYTES))
+        self._nonce = b64encode(urandom(_NONCE_BYTES))
         escaped = user.replace("=", "=3D").replace(",", "=2C").encode()
         self._bare = b"n=%b,r=%b" % (escaped, self._nonce)
         self._header = b"p=tls-server-end-point,," if binding else b"n,,"
