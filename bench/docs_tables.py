@@ -205,13 +205,10 @@ def helm(samples: Samples) -> str:
         rows = [samples.rows[f"helm/{key}"]]
         totals = best_in_bold(total(rows, name) for name in stop.samples)
         lines.append([f"{count(rows)} broken upgrades: {label}", *totals])
-    unnamed, lag = (
-        total([samples.rows["helm/unnamed"]], ours),
-        samples.rows["helm/lag"].figure(ours),
-    )
+    unnamed, lag = samples.rows["helm/unnamed"], samples.rows["helm/lag"].figure(ours)
     return (
         f"{table(('', *(f'`{name}`' for name in stop.samples)), lines)}\n"
-        f"We name the right cause for {count(rows) - int(unnamed)} of them. "
+        f"We name the right cause for {unnamed.samples[ours].count(0)} of them. "
         f"A healthy upgrade takes {lag:.1f} s longer.\n"
     )
 

@@ -12,7 +12,7 @@ import json
 import tempfile
 from pathlib import Path
 
-from rattler import Channel, Client, Gateway
+from rattler import Channel, Client, Gateway, Subdir
 from rattler.package_streaming import download_to_path, extract
 
 from .packages import CACHE, Failed
@@ -69,7 +69,7 @@ def _unpacked(path: str, sha256: str) -> Path:
 
 async def _newest(platform: str, wanted: str) -> str:
     """Return the lock file's line for the newest build of a package."""
-    (builds,) = await Gateway().query([CHANNEL], [platform], [wanted], recursive=False)
+    (builds,) = await Gateway().query([CHANNEL], [Subdir(platform)], [wanted], recursive=False)
     build = max(builds, key=lambda build: (build.version, build.build_number))
     assert build.sha256
     return f"{build.sha256.hex()}  {platform}/{build.file_name}\n"

@@ -147,7 +147,7 @@ def dry_run() -> None:
     check()
     version = _version()
     # Like the release workflow, Debian 13 has version 2 of cosign.
-    cosign = Archive(native_architecture(), suite="trixie").need("cosign").folder / "usr/bin/cosign"
+    cosign = Archive(native_architecture()).need("cosign").folder / "usr/bin/cosign"
     os.environ["COSIGN_PASSWORD"] = ""
     with _registry() as address, tempfile.TemporaryDirectory() as folder:
         image, key = f"{address}/service-precheck", f"{folder}/cosign"

@@ -65,6 +65,7 @@ def measure(_programs: Programs, *, quick: bool) -> Iterator[Row]:
     groups = {"broken": BROKEN[::step], "blind": HEALTHY_BLIND[::step], "healthy": HEALTHY[::step]}
     releases = [release for group in groups.values() for release in group]
     ends: dict[str, dict[str, End]] = {}
+    requests, cpu_time = 0, 0.0
     for commands in (followers, helm, nelm):
         with running_cluster() as cluster, ThreadPoolExecutor(len(releases)) as pool:
             trials = {}
