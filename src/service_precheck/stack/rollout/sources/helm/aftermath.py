@@ -44,7 +44,11 @@ def aftermath(source: Source, helm: Helm, queries: Queries, name: str) -> Afterm
     release = helm.known
     cluster = Cluster(source, release.namespace, logs=False)
     live = live_objects(cluster, [member.reference for member in release.members])
-    if helm.stable and release.previous:
+    if helm.stable and queries.are_alike(helm.stable, helm.number):
+        # A pipeline has repeated a broken release.
+        same = f"Revision {helm.stable} has the same manifests, so it would fare no better"
+        result.sentences.append(f"{same}; helm history lists the earlier ones.")
+    elif helm.stable and release.previous:
         new, old = _by_version(release, release.previous, live)
         result.sentences.append(_versions(new, old, helm.number, helm.stable))
         if new or not (old or any(item.is_rollback for item in history[-1:])):

@@ -62,6 +62,10 @@ class Queries:
             problem = f"cannot read line {error.line} of helm get {part}"
             raise invalid(problem, "check the chart with helm lint") from None
 
+    def are_alike(self, *revisions: int) -> bool:
+        """Return True if the revisions have the same manifest, including its Secrets."""
+        return len({self._run(["get", "manifest"], f"--revision={n}") for n in revisions}) == 1
+
     def _run(self, subcommand: list[str], option: str) -> str:
         command, name = self._command, " ".join(("helm", *subcommand))
         words = [command.words[0], *subcommand, command.release, option, *command.cluster_options]
