@@ -35,14 +35,14 @@ class Run:
         self._is_json = options["output"] == "json"
         is_plain = environment.get("TERM") == "dumb"
         self._lines = Lines(print_error, 0 if is_plain else terminal_columns(STDERR))
-        self._columns = terminal_columns(STDOUT)
+        self._columns = terminal_columns(STDERR if self._is_json else STDOUT)
 
     def close(self) -> None:
         """Remove the live line."""
         self._lines.clear()
 
     def follow(self, api: Api, deployer: Deployer) -> Result:
-        """Wait for a release, and print the result unless it is JSON. Raises UsageError."""
+        """Wait for a release, and print the result for people. Raises UsageError."""
         options = self._options
         limits = {name: options[name] for name in ("timeout", "grace")}
         follower = Follower(api, deployer, self._lines, **limits, logs=not options["no-logs"])
@@ -50,10 +50,10 @@ class Run:
 
     def finish(self, result: Result, left: Aftermath | None = None) -> int:
         """Print what follows the result, and return the exit status."""
+        if left:
+            self._print(shown.last_lines(left, self._columns))
         if self._is_json:
             print(shown.as_json(result, left), flush=True)
-        elif left:
-            self._print(shown.last_lines(left, self._columns))
         if result.ending.exit_status == 1:
             lines = (*shown.text(result, 0), *(shown.last_lines(left, 0) if left else ()))
             github.report(shown.first_line(result), lines, self._environment)
@@ -74,7 +74,7 @@ class Run:
         """Run Helm, and follow its release. Return the exit status. Raises UsageError."""
         command = read_command(words, self._environment)
         if command.changes_nothing:
-            with running(words, self._helm_output, self._helm_error) as process:
+            with running(words, self._write, self._helm_error) as process:
                 ending = Ending.HELM_FAILED if process.wait() else Ending.UP
             return self.finish(self._show(Result(ending, 0)))
         context, kubeconfig = map(command.options.get, ("--kube-context", "--kubeconfig"))
@@ -93,7 +93,7 @@ class Run:
         queries = Queries(command, namespace)
         earlier = queries.history()
         release = Release(namespace, began=api.time_of_next_change())
-        with running(command.words, self._helm_output, self._helm_error) as process:
+        with running(command.words, self._write, self._helm_error) as process:
             helm = Helm(process, queries, earlier, release, runs_hooks=command.runs_hooks)
             result = self.follow(api, helm)
             self._stop(process, result)
@@ -120,14 +120,14 @@ class Run:
 
     def _show(self, result: Result) -> Result:
         self._lines.end(result)
-        if not self._is_json:
-            self._print(shown.text(result, self._columns))
+        self._print(shown.text(result, self._columns))
         return result
 
     def _print(self, lines: Iterable[str]) -> None:
-        print(*lines, sep="\n", flush=True)
+        self._write("".join(f"{line}\n" for line in lines))
 
-    def _helm_output(self, text: str) -> None:
+    def _write(self, text: str) -> None:
+        """Print a text for people. With JSON, it goes to the log."""
         self._lines.clear()
         if self._is_json:
             print_error(text)

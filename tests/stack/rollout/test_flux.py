@@ -34,7 +34,8 @@ def test_another_commit(other):
     shop.snapshot.forbidden = {"pods"}
     run = shop.follow("--timeout=5m")
     assert (run.status, run.result) == (1, "timeout")
-    assert run.log.count("flux reconcile source git config -n shop") == 1
+    progress, _, _ = run.log.partition("\n\n")
+    assert progress.count("flux reconcile source git config -n shop") == 1
     assert "git fetch" in run.log
     assert len(shop.snapshot.requests) <= 5 * 60
 

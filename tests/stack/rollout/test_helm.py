@@ -464,3 +464,22 @@ def test_errors(options, words, message):
     assert (run.status, helm.has_started) == (2, False)
     assert message in run.log
     assert "hunter2" not in run.log
+
+
+def test_a_repeated_release():
+    """A rollback to the same manifests would restore the fault."""
+    helm = with_workload(Snapshot.of("crash-with-last-words"), "search")
+    helm.manifests[2] = helm.manifests[1]
+    run = helm.upgrade(retrying(helm.shop.snapshot))
+    assert (run.status, run.document["rollback"]) == (1, None)
+    assert "Revision 1 has the same manifests" in run.notes
+
+
+def test_the_log_has_the_answer_beside_json():
+    """A pipeline that saves the JSON still shows people the cause, and the way back."""
+    helm = Helm(Shop())
+    helm.shop.service["spec"]["selector"] = {"app": "odrers"}
+    run = helm.upgrade(lambda _: helm.end(0))
+    assert run.kinds == ["selector"]
+    assert "has no ready endpoints" in run.log
+    assert "Next: helm rollback shop 1" in run.log

@@ -18,7 +18,8 @@ from tests.stack.why.situations import with_log
 def test_a_line_each_minute():
     """Otherwise, a CI system may take the job for dead. Growing durations are not changes."""
     run = rollout(Snapshot.of("job-still-running"), "--timeout=150s")
-    times = [line.split()[0] for line in run.log.strip().splitlines()]
+    progress, _, _ = run.log.partition("\n\n")
+    times = [line.split()[0] for line in progress.splitlines()]
     assert times == ["0:00", "0:00", "0:00", "1:00", "2:00", "2:30"]
 
 
