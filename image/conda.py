@@ -5,15 +5,15 @@
 Each line of the lock file has the SHA-256 of a package, and its path in the channel.
 """
 
+# The fast tests and the job that publishes a release import this module without py-rattler.
+# ruff: noqa: PLC0415
+
 import asyncio
 import contextlib
 import hashlib
 import json
 import tempfile
 from pathlib import Path
-
-from rattler import Channel, Client, Gateway, Subdir
-from rattler.package_streaming import download_to_path, extract
 
 from .packages import CACHE, Failed
 
@@ -52,6 +52,9 @@ def _unpacked(path: str, sha256: str) -> Path:
     folder = CACHE / "conda" / sha256
     if folder.exists():
         return folder
+    from rattler import Channel, Client
+    from rattler.package_streaming import download_to_path, extract
+
     folder.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=folder.parent) as scratch:
         archive, files = Path(scratch, "package.conda"), Path(scratch, "files")
@@ -69,6 +72,8 @@ def _unpacked(path: str, sha256: str) -> Path:
 
 async def _newest(platform: str, wanted: str) -> str:
     """Return the lock file's line for the newest build of a package."""
+    from rattler import Gateway, Subdir
+
     (builds,) = await Gateway().query([CHANNEL], [Subdir(platform)], [wanted], recursive=False)
     build = max(builds, key=lambda build: (build.version, build.build_number))
     assert build.sha256
