@@ -20,7 +20,7 @@ from spdx_tools.spdx.validation.document_validator import validate_full_spdx_doc
 
 from harness.process import need
 from image import conda
-from image.packages import CACHE, Archive
+from image.packages import CACHE, MACHINES, Archive
 from image.python import WITHOUT_LEGACY
 from image.system import IMPLICIT_LIBRARIES
 from image.variants import Variant
@@ -201,6 +201,16 @@ def test_binaries_have_the_right_architecture(image: Image) -> None:
     binaries = [data for data in image.files().values() if data.startswith(b"\x7fELF")]
     machines = {ELFFile(io.BytesIO(data)).get_machine_arch() for data in binaries}
     assert machines == {{"amd64": "x64", "arm64": "AArch64"}[image.architecture]}
+
+
+def test_the_other_architecture_runs(dist: Path, own_image: Image, tmp_path: Path) -> None:
+    """strip and patchelf have changed its Python, so run that in an emulator."""
+    (other,) = MACHINES.keys() - {own_image.architecture}
+    root = Image(dist / "image", other).unpack(tmp_path)
+    qemu = need(f"qemu-{MACHINES[other]}", "qemu-user")
+    code = "import ssl, decimal, ctypes, cryptography.x509, msgspec, service_precheck.cli.gate"
+    libraries = f"LD_LIBRARY_PATH={root}/precheck/lib"
+    subprocess.run([qemu, "-L", root, "-E", libraries, root / PYTHON, "-Ic", code], check=True)
 
 
 def test_openssl_finds_the_root_certificates(own_image: Image, tmp_path: Path) -> None:

@@ -111,6 +111,7 @@ IMAGE = (
     "nats-server",
     "podman",
     "postgresql",
+    "qemu-user",
     "redis-server",
     "skopeo",
 )
