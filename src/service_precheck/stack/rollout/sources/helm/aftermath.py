@@ -23,6 +23,12 @@ from service_precheck.stack.why.fetching.requests import only
 from .deployer import Helm
 from .queries import Queries, Revision
 
+# A pipeline may have repeated a broken release, or only a hook has changed.
+_ALIKE = (
+    "Revision {} has the same manifests, so a rollback to it would change nothing. "
+    "If it was broken, too, choose an earlier one from helm history."
+)
+
 
 @dataclass
 class Aftermath:
@@ -44,14 +50,13 @@ def aftermath(source: Source, helm: Helm, queries: Queries, name: str) -> Afterm
     release = helm.known
     cluster = Cluster(source, release.namespace, logs=False)
     live = live_objects(cluster, [member.reference for member in release.members])
-    if helm.stable and queries.are_alike(helm.stable, helm.number):
-        # A pipeline has repeated a broken release.
-        same = f"Revision {helm.stable} has the same manifests, so it would fare no better"
-        result.sentences.append(f"{same}; helm history lists the earlier ones.")
-    elif helm.stable and release.previous:
+    if helm.stable and release.previous:
         new, old = _by_version(release, release.previous, live)
         result.sentences.append(_versions(new, old, helm.number, helm.stable))
-        if new or not (old or any(item.is_rollback for item in history[-1:])):
+        may_be_live = new or not (old or any(item.is_rollback for item in history[-1:]))
+        if may_be_live and queries.are_alike(helm.stable, helm.number):
+            result.sentences.append(_ALIKE.format(helm.stable))
+        elif may_be_live:
             words = f"rollback {name} {helm.stable}"
             result.command = cluster.helm_command(release.namespace, words)
     workloads = only(Workload, live.values())
