@@ -48,6 +48,18 @@ def test_the_manual_is_short() -> None:
     assert sum(len(page.read_text().split()) for page in (ROOT / "docs").rglob("*.md")) <= 30_000
 
 
+def test_the_guides_teach_by_example() -> None:
+    """They have at most 75 words of prose for each example, and none has more than 110."""
+    counts = {}
+    for page in (ROOT / "docs/guides").glob("*.md"):
+        text = re.sub(r"<!--.*?-->|\]\([^)]*\)", " ", page.read_text())
+        prose, examples = re.subn(r"(?ms)^ *```.*?^ *```", " ", text)
+        counts[page.name] = len(re.findall(r"\S*\w\S*", prose)), examples
+    assert [name for name, (words, examples) in counts.items() if words > 110 * examples] == []
+    words, examples = map(sum, zip(*counts.values(), strict=True))
+    assert words <= 75 * examples
+
+
 def test_paths_of_examples_on_pages_exist() -> None:
     """The site cannot link to the examples, so its pages name their paths."""
     for page in (ROOT / "docs").rglob("*.md"):
