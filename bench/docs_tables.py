@@ -201,7 +201,7 @@ def helm(samples: Samples) -> str:
     stop = samples.rows["helm/stop"]
     ours, _ = stop.samples
     lines = [compared("time until a broken upgrade is rolled back", stop)]
-    for key, label in (("late", "not rolled back in 150 s"), ("accepted", "accepted")):
+    for key, label in (("late", "not stopped in 150 s"), ("accepted", "accepted")):
         rows = [samples.rows[f"helm/{key}"]]
         totals = best_in_bold(total(rows, name) for name in stop.samples)
         lines.append([f"{count(rows)} broken upgrades: {label}", *totals])

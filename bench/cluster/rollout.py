@@ -28,7 +28,7 @@ from .environment import running_cluster
 OURS, SHORT_GRACE, KUBECTL = "precheck rollout", "precheck rollout --grace 20s", "kubectl"
 STAGGER_SECONDS = 5
 EARLY_SECONDS = 150
-# Helm's default. The slowest healthy release needs about three minutes.
+# Helm's default. The slowest healthy release needs four minutes.
 TIMEOUT_SECONDS = 300
 # The commands for a release, by their names in the table.
 Commands = dict[str, Callable[[], End]]
