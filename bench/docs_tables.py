@@ -103,14 +103,15 @@ def count(rows: Iterable[Row]) -> int:
 
 
 def summary(samples: Samples) -> str:
-    """Return the figures of the front page. For releases, take the competitor that errs least."""
+    """Return the figures of the front page. The fastest competitor also shows its errors."""
     states = samples.below("verdicts/databases/")
     delay, stop = samples.rows["delay/postgresql"], samples.rows["rollout/stop"]
     late, unnamed, *healthy = (
         samples.rows[f"rollout/{key}"] for keys in ROLLOUT_ERRORS.values() for key in keys
     )
     ours, _, *others = stop.samples
-    best = min(others, key=lambda name: float(total([late, *healthy], name)))
+    fastest = min(others, key=lambda name: (late.figure(name, "sum"), stop.figure(name)))
+    clearest = min(others, key=lambda name: unnamed.figure(name, "sum"))
     lines = (
         (
             f"wrong verdicts in {len(states)} states of databases",
@@ -125,14 +126,17 @@ def summary(samples: Samples) -> str:
         (
             "median time until a broken release stops",
             f"{stop.figure(ours):.0f} s",
-            f"{stop.figure(best):.0f} s ({best})",
+            f"{stop.figure(fastest):.0f} s ({fastest})",
         ),
-        *(
-            (f"{label}, of {count(rows)}", total(rows, ours), f"{total(rows, best)} (the same)")
-            for label, rows in (
-                ("broken releases without the right cause", [unnamed]),
-                ("healthy releases that fail", healthy),
-            )
+        (
+            f"failures in {count(healthy)} healthy releases",
+            total(healthy, ours),
+            f"{total(healthy, fastest)} (the same)",
+        ),
+        (
+            f"no right cause in {count([unnamed])} broken releases",
+            total([unnamed], ours),
+            f"{total([unnamed], clearest)} ({clearest})",
         ),
     )
     return table(("", f"{GATE}, by default", "competitor"), lines)

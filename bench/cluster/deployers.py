@@ -23,7 +23,7 @@ EVIDENCE = {
     "migration-failed": ["invoices"],
     "selector-matches-nobody": ["selector"],
     "port-not-in-the-service": ["6379"],
-    "name-misspelt": ["postgres .*not (resolve|exist)"],
+    "name-misspelt": ["no such name: postgres"],
     "scaled-to-zero": ["scaled (down )?to (0|zero)"],
     "a-name-proved-nothing": ["6379.*refused"],
     "readiness-waits-for-who-waits": ["cycle|each other"],
@@ -51,8 +51,6 @@ timeout=$1 deployed=$2
 for workload in "${@:3}"; do follow "$workload" & done
 for _ in "${@:3}"; do wait -n || exit 1; done
 """
-# nelm shows the pods' logs by default. This adds their events.
-_EVENTS = "--annotations=werf.io/show-service-messages=true"
 _BY_HELM = r"jsonpath={.metadata.annotations.meta\.helm\.sh/release-name}"
 
 
@@ -89,8 +87,16 @@ class Deployer:
         """Deploy the release with nelm."""
         pipeline = self._pipeline
         words = [str(BIN / "nelm"), "release", "install", "-n", pipeline.namespace.name, "-rshop"]
-        options = ("--force-adoption", "--color-mode=off", f"--timeout={self._timeout}", _EVENTS)
-        return self._run("nelm", [*words, *options, str(pipeline.folder)])
+        options = ("--force-adoption", "--color-mode=off", f"--timeout={self._timeout}")
+        pods = (item["spec"]["template"]["spec"] for item in self._release.workloads)
+        names = {container["name"] for pod in pods for container in pod["containers"]}
+        # By default, nelm shows no events, and a failing readiness probe ends a slow start.
+        settings = (
+            "show-service-messages=true",
+            *(f"ignore-readiness-probe-fails-for-{name}={self._timeout}" for name in names),
+        )
+        annotations = (f"--annotations=werf.io/{setting}" for setting in settings)
+        return self._run("nelm", [*words, *options, *annotations, str(pipeline.folder)])
 
     def _run(self, name: str, words: list[str]) -> End:
         log = self._pipeline.folder.with_name(name)

@@ -26,6 +26,7 @@ from .deployers import Deployer, End
 from .environment import running_cluster
 
 OURS, SHORT_GRACE, KUBECTL = "precheck rollout", "precheck rollout --grace 20s", "kubectl"
+DEADLINE = "kubectl, deadline 60 s"
 STAGGER_SECONDS = 5
 EARLY_SECONDS = 150
 # Helm's default. The slowest healthy release needs four minutes.
@@ -49,7 +50,7 @@ def followers(namespace: Namespace, release: Release, deployer: Deployer) -> Com
 def helm(_namespace: Namespace, _release: Release, deployer: Deployer) -> Commands:
     """Return Helm, and a kubectl that follows the same objects."""
     return {
-        "kubectl, deadline 60 s": partial(deployer.kubectl, follows_helm=True),
+        DEADLINE: partial(deployer.kubectl, follows_helm=True),
         "Helm 4, deadline 60 s": deployer.helm,
     }
 
@@ -84,7 +85,7 @@ def measure(_programs: Programs, *, quick: bool) -> Iterator[Row]:
     none = Goal(0, figure="max")
     # A command that accepts a broken release never stops it.
     times = samples("broken", lambda end: end.seconds if end.has_failed else TIMEOUT_SECONDS)
-    yield Row("rollout/stop", "s", times)
+    yield Row("rollout/stop", "s", times, Goal(0.5, DEADLINE))
     late = {name: [time > EARLY_SECONDS for time in own] for name, own in times.items()}
     yield Row("rollout/late", "releases", late, Goal(0.2, figure="mean"))
     yield Row("rollout/unnamed", "releases", samples("broken", lambda e: not e.names_cause), none)
