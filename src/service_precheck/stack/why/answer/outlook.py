@@ -26,7 +26,7 @@ class Reason(Enum):
     RUNS_AS_ROOT = Outlook.HOPELESS, "the image runs as root"
     INVALID_TARGET = Outlook.HOPELESS, "a gate has an invalid target"
     DEADLOCK = Outlook.HOPELESS, "gates wait for each other"
-    BROKEN_COMMIT = Outlook.HOPELESS, "a commit does not build, or has an invalid field"
+    BROKEN_COMMIT = Outlook.HOPELESS, "a commit does not build, or the controller rejects a field"
     GIVEN_UP = Outlook.HOPELESS, "Flux or Argo CD will not try again"
 
     NO_IMAGE = Outlook.REFUSED, "the image or its registry does not exist"
