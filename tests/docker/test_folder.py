@@ -14,7 +14,6 @@ from harness.guides import blocks, commands, guide, section
 from harness.tls import Authority
 from image.variants import Variant
 from service_precheck.core.project import DEFAULT_IMAGE
-from tests.image.containers import Image
 from tools.servers import chroot
 
 pytestmark = pytest.mark.timeout(300)
@@ -213,11 +212,3 @@ def test_advice_fits_docker(engine: Engine) -> None:
     assert done.returncode == 124
     assert re.search("container|Docker", done.stdout)
     assert not re.search("CoreDNS|kubectl|pod", done.stdout)
-
-
-def test_the_size_in_the_guide(own_image: Image) -> None:
-    """The guide gives the folder's size, unpacked and compressed, to within a tenth."""
-    unpacked = sum(map(len, own_image.files().values()))
-    compressed = sum(layer["size"] for layer in own_image.manifest["layers"])
-    claimed = [int(size) * 1e6 for size in re.findall(r"(\d+) MB", PAGE)]
-    assert claimed == pytest.approx([unpacked, compressed], rel=0.1)

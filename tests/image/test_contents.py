@@ -280,7 +280,7 @@ def test_cryptography_leaves_the_environment(root: Path, value: str | None) -> N
     """It loads without OpenSSL's legacy provider, and a child gets the unchanged variables."""
     name = "CRYPTOGRAPHY_OPENSSL_NO_LEGACY"
     child = f"import os; print(os.environ.get('{name}'))"
-    code = f"import os, sys, cryptography.x509; os.execv(sys.executable, ['-', '-c', {child!r}])"
+    code = f"import os, cryptography.x509; os.execl('/{PYTHON}', '/{PYTHON}', '-c', {child!r})"
     command = [need("chroot", "coreutils"), root, f"/{PYTHON}", "-Ic", code]
     printed = subprocess.check_output(command, env={name: value} if value else {}, text=True)
     assert printed == f"{value}\n"

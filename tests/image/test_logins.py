@@ -92,6 +92,7 @@ def test_sqlalchemy(full: Check, tmp_path: Path) -> None:
     assert done.status == 0, done
 
 
+@pytest.mark.smoke
 def test_pymssql(full: Check, authority: Authority) -> None:
     """pymssql checks the certificate, sends its login, and reads a scripted refusal."""
     with Server(refuse_login(authority.issue("localhost"))) as server:

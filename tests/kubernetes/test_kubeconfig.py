@@ -149,7 +149,7 @@ def test_server_without_scheme(
 def test_python_without_files_in_memory(
     tls_api: tuple[ApiServer, Authority], tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Conda's Python lacks `memfd_create`.
+    """macOS has no files in memory.
 
     A temporary file replaces the one in memory, and does not remain.
     """
@@ -158,7 +158,7 @@ def test_python_without_files_in_memory(
     path = kubeconfig(tmp_path, f"https://127.0.0.1:{api.port}", cluster)
     (tmp_path / "temporary").mkdir()
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "temporary"))
-    monkeypatch.delattr(os, "memfd_create", raising=False)
+    monkeypatch.setattr("service_precheck.system.memory_files.create", lambda _: None)
     assert ask(f"kube://cm/a#kubeconfig={path}").ready
     assert not any((tmp_path / "temporary").iterdir())
 

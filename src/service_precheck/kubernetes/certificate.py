@@ -1,8 +1,8 @@
 """Certificates and keys that a kubeconfig file contains or a plugin returns.
 
 OpenSSL reads keys only from files. So this module writes certificates and keys to files in memory,
-which never reach a disk. macOS has no such files, and some builds of Python for Linux cannot create
-them. In these cases, the module writes temporary files that only this user can read.
+which never reach a disk. Without such files, as on macOS, it writes temporary files that only this
+user can read.
 """
 
 import os
@@ -13,7 +13,7 @@ from contextlib import ExitStack, contextmanager
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.system import cleanup
+from service_precheck.system import cleanup, memory_files
 
 
 @contextmanager
@@ -21,9 +21,7 @@ def memory_file(data: bytes) -> Iterator[str]:
     """Yield the path of a file with this data. Raises NotReady (`local`) if that is impossible."""
     with ExitStack() as stack:
         try:
-            if create := getattr(os, "memfd_create", None):
-                # By default, other programs do not inherit the descriptor.
-                descriptor = create("kubeconfig")
+            if (descriptor := memory_files.create("kubeconfig")) is not None:
                 path = f"/proc/self/fd/{descriptor}"
             else:
                 descriptor, path = tempfile.mkstemp(prefix="service-precheck-")

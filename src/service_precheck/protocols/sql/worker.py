@@ -16,6 +16,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.migrations.advice import expecting_migration
 from service_precheck.net.failures import unproven
 from service_precheck.net.sql import check_row
+from service_precheck.system import memory_files
 
 from .errors import explain
 
@@ -103,10 +104,8 @@ def _configure_freetds(ca: str) -> None:
     """Make pymssql require TLS. With `ca`, it also checks the certificate."""
     if sys.platform != "linux" or not os.path.isdir("/proc/self/fd"):
         raise blocked(Cause.UNSUPPORTED, "checking a certificate with pymssql needs Linux's /proc")
-    # A container may have no writable folder. Conda's Python lacks files in memory.
-    if hasattr(os, "memfd_create"):
-        file = os.memfd_create("freetds.conf")
-    else:
+    # A container may have no writable folder.
+    if (file := memory_files.create("freetds.conf")) is None:
         file, path = tempfile.mkstemp()
         os.unlink(path)
     os.pwrite(file, f"[global]\nencryption = require\nca file = {ca}\n".encode(), 0)
