@@ -13,6 +13,7 @@ is quick if nothing is missing.
 | `go`       | the parts of `base` and `services` that take long to compile                 |
 | `image`    | registries and container tools, also for `make release-dry-run`              |
 | `docker`   | Docker, Compose, and the files of base images                                |
+| `nelm`     | a competitor, for `make bench SUITE=cluster`                                 |
 """
 
 import subprocess
