@@ -106,10 +106,10 @@ def summary(samples: Samples) -> str:
     """Return the figures of the front page. The fastest competitor also shows its errors."""
     states = samples.below("verdicts/databases/")
     delay, stop = samples.rows["delay/postgresql"], samples.rows["rollout/stop"]
-    late, unnamed, *healthy = (
-        samples.rows[f"rollout/{key}"] for keys in ROLLOUT_ERRORS.values() for key in keys
-    )
-    ours, _, *others = stop.samples
+    late, unnamed = samples.rows["rollout/late"], samples.rows["rollout/unnamed"]
+    healthy = samples.rows["rollout/healthy"], samples.rows["rollout/blind"]
+    ours, *_ = stop.samples
+    others = [name for name in stop.samples if not name.startswith(ours)]
     fastest = min(others, key=lambda name: (late.figure(name, "sum"), stop.figure(name)))
     clearest = min(others, key=lambda name: unnamed.figure(name, "sum"))
     lines = (

@@ -54,8 +54,10 @@ def reason_to_skip(
             may_skip = False
     if not (may_skip and all(map(where.is_closed, guess.addresses))):
         return None
-    then = "; to wait for it, write auto#required" if where.runtime is Runtime.CONTAINER else ""
-    return OutOfReach(f"it names this {where.runtime}, in which nothing listens at its port{then}")
+    reason = f"it names this {where.runtime}, in which nothing listens at its port"
+    if where.runtime is Runtime.CONTAINER:
+        reason += "; to wait for it, write auto#required"
+    return OutOfReach(reason)
 
 
 def is_closed(address: Address) -> bool:

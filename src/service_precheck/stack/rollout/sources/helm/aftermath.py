@@ -47,20 +47,21 @@ def aftermath(source: Source, helm: Helm, queries: Queries, name: str) -> Afterm
     # Never advise to undo somebody else's revision.
     if not helm.number or any(r.number > helm.number and not r.is_rollback for r in history):
         return result
+    has_rolled_back = any(item.is_rollback for item in history[-1:])
     release = helm.known
     cluster = Cluster(source, release.namespace, logs=False)
     live = live_objects(cluster, [member.reference for member in release.members])
     if helm.stable and release.previous:
         new, old = _by_version(release, release.previous, live)
         result.sentences.append(_versions(new, old, helm.number, helm.stable))
-        may_be_live = new or not (old or any(item.is_rollback for item in history[-1:]))
+        may_be_live = new or not (old or has_rolled_back)
         if may_be_live and queries.are_alike(helm.stable, helm.number):
             result.sentences.append(_ALIKE.format(helm.stable))
         elif may_be_live:
             words = f"rollback {name} {helm.stable}"
             result.command = cluster.helm_command(release.namespace, words)
     workloads = only(Workload, live.values())
-    if history and history[-1].is_rollback:
+    if has_rolled_back:
         result.sentences += _stuck_pods(cluster, workloads)
     for hook in (item for item in workloads if item.reference in release.hooks):
         # A Job may be between two attempts.
