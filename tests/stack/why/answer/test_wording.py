@@ -95,9 +95,18 @@ def test_whole_answers(page: str, monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_command_in_a_note_can_be_pasted() -> None:
     """A shell joins its lines again."""
     command = f"kubectl annotate pods {'shop-69d96fd96f-9hq27 ' * 4}--overwrite open=REASON"
-    answer = dataclasses.replace(Snapshot.of("all-is-up").answer(""), notes=(f"Run: {command}",))
+    answer = dataclasses.replace(
+        Snapshot.of("all-is-up").answer(""), notes=(f"So, run: {command}",)
+    )
     lines = list(show.text(answer, COLUMNS))
     assert max(map(len, lines)) <= COLUMNS
-    pasted = "\n".join(lines).partition("Run:\n")[2]
+    pasted = "\n".join(lines).partition("run:\n")[2]
     assert "\n" not in pasted.replace("\\\n", "")
     assert pasted.replace("\\\n", "").split() == command.split()
+
+
+def test_a_note_about_kubectl_is_not_a_command() -> None:
+    """It stays a sentence."""
+    note = "Cannot tell whether shop is up: kubectl cannot list pods."
+    answer = dataclasses.replace(Snapshot.of("all-is-up").answer(""), notes=(note,))
+    assert note in show.text(answer, COLUMNS)

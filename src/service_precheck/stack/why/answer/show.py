@@ -15,7 +15,7 @@ from .answer import Answer, Conclusion, Explanation
 from .headline import MAX_CAUSES, headline
 from .steps import Advice, Diagnosis, Named, Step, Subject
 from .table import table
-from .words import MAX_QUOTE_LENGTH, pods_are_ready
+from .words import MAX_QUOTE_LENGTH, RUN, pods_are_ready
 
 VERSION = 1
 _MAX_LINE = 2000
@@ -75,10 +75,10 @@ def next_step(command: str, advice: Advice, columns: int) -> list[str]:
 
 def _note(note: str, columns: int) -> list[str]:
     """Return the lines of a note. A command at its end gets lines of its own, for pasting."""
-    words, _, arguments = note.partition(": kubectl ")
-    if not (columns and arguments):
+    words, _, command = note.partition(f"{RUN} ")
+    if not (columns and command):
         return paragraph(note, columns)
-    return [*paragraph(f"{words}:", columns), *_continued(f"kubectl {arguments}", columns, " " * 6)]
+    return [*paragraph(words + RUN, columns), *_continued(command, columns, " " * 6)]
 
 
 def _continued(command: str, columns: int, first: str) -> list[str]:

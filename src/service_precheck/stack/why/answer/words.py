@@ -9,6 +9,8 @@ from service_precheck.targets.target import Target
 # A sentence lists at most this many names.
 MAX_NAMES = 4
 MAX_QUOTE_LENGTH = 300
+# In a note, these words come before a command that ends it.
+RUN = ", run:"
 
 
 def described(target: Target) -> str:

@@ -25,7 +25,7 @@ from service_precheck.stack.model.objects.routers import GatewayRoute, Ingress, 
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation, affected_by
 from service_precheck.stack.why.answer.steps import Named
-from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH, times
+from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH, RUN, times
 from service_precheck.stack.why.fetching.cluster import Cluster
 from service_precheck.stack.why.fetching.containers import (
     STABLE_SECONDS,
@@ -244,7 +244,7 @@ def _way_to_open(cluster: Cluster, namespace: str, pods: set[str]) -> str:
     if len(pods) > MAX_PODS:
         which = f"{MAX_PODS} of the {len(pods)} waiting pods"
     command = cluster.command(namespace, f'annotate pods {names} --overwrite {OPEN}="REASON"')
-    return f"To start {which} without their dependencies: {command}"
+    return f"To start {which} without their dependencies{RUN} {command}"
 
 
 def mistyped_fields(examined: list[Object]) -> list[str]:
