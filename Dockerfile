@@ -26,4 +26,4 @@ LABEL org.opencontainers.image.title="service-precheck" \
       org.opencontainers.image.description="Waits until the services that your application depends on are ready, and reports what is in the way." \
       org.opencontainers.image.licenses="MIT" \
       org.opencontainers.image.source="https://github.com/OWNER/service-precheck" \
-      org.opencontainers.image.version="0.8.0"
+      org.opencontainers.image.version="0.9.0"

@@ -1,6 +1,6 @@
 """The version, and the names under which this project is published."""
 
-VERSION = "0.8.0"
+VERSION = "0.9.0"
 
 # `make names` sets these two.
 REPOSITORY = "OWNER/service-precheck"
