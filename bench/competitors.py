@@ -1,6 +1,7 @@
 """The measured programs: the gate in its image, and wait4x."""
 
 import os
+import re
 import subprocess
 import sys
 from functools import cached_property
@@ -18,6 +19,8 @@ GATE, WAIT4X = "service-precheck", "wait4x"
 DEFAULT_GATE, STRICT_GATE = "default", "strict"
 STRICT_WAIT4X, USUAL = f"{WAIT4X}, strict", "usual command"
 RELEASES = "https://github.com/wait4x/wait4x/releases"
+# Release 3.6 fails on a healthy PostgreSQL if the URL has the strict options.
+OLDEST_WAIT4X = (3, 7, 3)
 
 
 class Programs:
@@ -39,12 +42,15 @@ class Programs:
 
     @cached_property
     def wait4x(self) -> str:
-        """The path of wait4x. Raise `Failed` unless it is a build with all checkers."""
+        """The path of wait4x. Raise `Failed` unless it is recent, and has all checkers."""
         program = os.path.abspath(os.environ.get("WAIT4X") or cache() / "wait4x-full")
         # A smaller build, such as Debian's, would report "not ready" for some services.
         if not os.access(program, os.X_OK) or "disabled" in _output(program, "--help"):
             raise Failed(f"{program} is not the full build of wait4x; get it from {RELEASES}")
-        self.versions[WAIT4X] = _output(program, "version").split()[1]
+        version = _output(program, "version").split()[1]
+        if tuple(map(int, re.findall(r"\d+", version))) < OLDEST_WAIT4X:
+            raise Failed(f"{program} is wait4x {version}; get the newest one from {RELEASES}")
+        self.versions[WAIT4X] = version
         return program
 
 

@@ -144,6 +144,15 @@ def test_only_the_full_build_of_wait4x_competes(
             _ = Programs(tmp_path).wait4x
 
 
+def test_only_a_recent_wait4x_competes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """An old release would get wrong verdicts that its authors have corrected since."""
+    monkeypatch.setenv("WAIT4X", false_wait4x(tmp_path, "Version: v3.6.0"))
+    with pytest.raises(Failed, match=r"is wait4x v3\.6\.0; get the newest one"):
+        _ = Programs(tmp_path).wait4x
+    program = false_wait4x(tmp_path, "Version: v3.10.0")
+    assert Programs(tmp_path).wait4x == program
+
+
 def test_the_client_must_confirm_each_state() -> None:
     """If a server is not in the intended state, the measure fails."""
     with Launcher() as launcher:
