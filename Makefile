@@ -66,7 +66,7 @@ docs: .venv/dev.stamp ## update the generated parts of the documentation and of 
 
 .PHONY: test-all
 # The fast tests come first, while .venv still has only the group `test`.
-test-all: test-fast check $(TEST_SUITES:%=test-%) ## run all checks and suites (100 minutes; needs root and Debian)
+test-all: test-fast check $(TEST_SUITES:%=test-%) ## run all checks and suites (150 minutes; needs root and Debian)
 
 ##@ Other tasks:
 

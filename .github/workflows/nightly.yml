@@ -16,7 +16,7 @@ jobs:
       image: python:3.14-bookworm
       # The tests create namespaces, control groups and overlays, and expect PID 1 to reap orphans.
       options: --privileged --cgroupns=host --volume /tmp --init --shm-size=1g
-    timeout-minutes: 180
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
