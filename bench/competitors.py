@@ -1,11 +1,12 @@
 """The measured programs: the gate in its image, and wait4x."""
 
 import os
-import re
 import subprocess
 import sys
 from functools import cached_property
 from pathlib import Path
+
+from packaging.version import Version
 
 from tools.servers.paths import cache
 
@@ -20,7 +21,7 @@ DEFAULT_GATE, STRICT_GATE = "default", "strict"
 STRICT_WAIT4X, USUAL = f"{WAIT4X}, strict", "usual command"
 RELEASES = "https://github.com/wait4x/wait4x/releases"
 # Release 3.6 fails on a healthy PostgreSQL if the URL has the strict options.
-OLDEST_WAIT4X = (3, 7, 3)
+OLDEST_WAIT4X = Version("3.7.3")
 
 
 class Programs:
@@ -48,7 +49,7 @@ class Programs:
         if not os.access(program, os.X_OK) or "disabled" in _output(program, "--help"):
             raise Failed(f"{program} is not the full build of wait4x; get it from {RELEASES}")
         version = _output(program, "version").split()[1]
-        if tuple(map(int, re.findall(r"\d+", version))) < OLDEST_WAIT4X:
+        if Version(version) < OLDEST_WAIT4X:
             raise Failed(f"{program} is wait4x {version}; get the newest one from {RELEASES}")
         self.versions[WAIT4X] = version
         return program
